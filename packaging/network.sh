@@ -97,6 +97,7 @@ load() {
 }
 
 remove() {
+  cat "$fences"/*.tc 2>/dev/null | tc -force -batch - 2>/dev/null
   rm -rf "$fences"
   nft delete table ip skep 2>/dev/null
   nft delete table bridge skep 2>/dev/null

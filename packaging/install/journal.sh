@@ -253,6 +253,7 @@ undo_all() {
   while IFS="$TAB" read -r verb argument; do undo_one "$verb" "$argument" </dev/null; done <"$WORK/undo"
   if [ -L "$CURRENT" ]; then
     drop_bindings
+    drop_fence_filters
     echo "  Rolled back: $(basename "$(readlink "$CURRENT")") is active again."
   else
     echo '  Rolled back: Skep is not installed here.'

@@ -32,6 +32,7 @@ rollback_skep() {
   fi
   commit_run
   drop_bindings
+  drop_fence_filters
   forget_release "$now"
   echo "Rolled back to $RELEASE. $now is kept in $RELEASES until the next upgrade."
 }

@@ -211,6 +211,15 @@ drop_bindings() {
   nft delete table inet skep-frames 2>/dev/null || true
 }
 
+# After going back to a release that fences only with nftables, and so would never remove these filters.
+drop_fence_filters() {
+  if grep -qs 'tc -force' "$CURRENT/packaging/network.sh"; then return 0; fi
+  for filters in /run/skep/fences/*.tc; do
+    tc -force -batch "$filters" 2>/dev/null || true
+    rm -f "$filters"
+  done
+}
+
 remove_mirror_tunnel() {
   if [ ! -d "$(data_folder)/mirror" ] || ! change 'stop the replication tunnel'; then return 0; fi
   if [ "$INIT" = systemd ]; then systemctl stop skep-mirror.service >/dev/null 2>&1 || true; fi

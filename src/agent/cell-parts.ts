@@ -19,6 +19,7 @@ import type { SpecOwner } from './core/container-spec.ts';
 import type { CreateEmulator } from './emulator.ts';
 import type { Engine } from './engine.ts';
 import type { CellFailover } from './failover/cell-failover.ts';
+import type { Handover } from './failover/handover.ts';
 import type { FailoverPorts } from './failover/ports.ts';
 import type { Foreign } from './foreign.ts';
 import type {
@@ -196,6 +197,7 @@ export interface CellParts {
   readonly logs: CellLogs | undefined;
   readonly volumes: CellVolumes;
   readonly failover: CellFailover;
+  readonly handover: Handover;
   readonly mirrors: CellMirrors | undefined;
   readonly snapshots: UpdateSnapshots;
   /** Limits how many containers are created at once. */

@@ -8,6 +8,7 @@ import type { Assigned } from './core/assignments.ts';
 import type { Container } from './core/container.ts';
 import { isEngineDiskFull } from './core/host-problems.ts';
 import { CellFailover } from './failover/cell-failover.ts';
+import { Handover } from './failover/handover.ts';
 import type { ImageSupply } from './images/exchange.ts';
 import { sharedImages } from './images/pulls.ts';
 import { limit } from './limit.ts';
@@ -50,7 +51,8 @@ export function createContext(options: CellOptions, images: ImageSupply, running
   const imageVolumes = new ImageVolumes(parts);
   const secrets = new CellSecrets({ ...parts, links, units });
   const gather = (volumeId: string) => imageVolumes.joinAll(volumeId);
-  const volumes = new CellVolumes({ ...options, owner, gather });
+  const isHandedOver = (volumeId: string) => cell.handover.hasStopped(volumeId);
+  const volumes = new CellVolumes({ ...options, owner, gather, isHandedOver });
   const shared = sharedImages(images, clock, links);
   const addressOf = (instanceGuid: string) => cell.network.addressOf(instanceGuid);
   const failover = new CellFailover({
@@ -87,6 +89,7 @@ export function createContext(options: CellOptions, images: ImageSupply, running
     logs: startLogs(parts, secrets),
     volumes,
     failover,
+    handover: new Handover({ ...options, ...running, failover }),
     mirrors,
     snapshots: new UpdateSnapshots({ volumes, clock, rng, log, signal }),
     adopted: new AdoptedVolumes(options.foreign, parts.cell),

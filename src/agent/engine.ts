@@ -33,6 +33,8 @@ export interface Engine {
   readonly isKnown: boolean;
   /** Since when it has answered without a break, in ms since 1970. */
   readonly answersSince: number;
+  /** How long this agent has seen it fail without a break. 0 while it responds. */
+  readonly downForMs: number;
   /** Asks now, and resolves with whether the engine answers. Several callers at the same time share one question. */
   check(): Promise<boolean>;
   /** True when the error came because the engine is away. Then it says nothing about the container. */
@@ -60,6 +62,7 @@ export function watchEngine(options: EngineOptions): Engine {
   let status: EngineStatus = { ok: false, name: 'unknown', reason: 'not checked yet' };
   let isKnown = false;
   let answersSince = 0;
+  let downSince: number | undefined;
   let asking: Promise<boolean> | undefined;
 
   async function ask(): Promise<boolean> {
@@ -82,6 +85,7 @@ export function watchEngine(options: EngineOptions): Engine {
     status = next;
     isKnown = true;
     if (turned && next.ok) answersSince = clock.now();
+    downSince = next.ok ? undefined : (downSince ?? clock.monotonic());
     if (!changed) return;
     if (next.ok) log.info('engine.answers', { engine: next.name });
     else if (turned || next.reason !== undefined) log.error('engine.away', { reason: next.reason });
@@ -106,6 +110,9 @@ export function watchEngine(options: EngineOptions): Engine {
     },
     get answersSince() {
       return answersSince;
+    },
+    get downForMs() {
+      return downSince === undefined ? 0 : clock.monotonic() - downSince;
     },
     check,
     async isAwayAfter(error) {

@@ -1,4 +1,5 @@
 /** Builds the failover guard's ports on a state file, a UDP socket and nftables. */
+
 import {
   createHmac,
   createPrivateKey,
@@ -10,6 +11,7 @@ import {
 import { createSocket, type Socket } from 'node:dgram';
 import { uptime } from 'node:os';
 import type { FailoverPorts } from '../agent/failover/ports.ts';
+import { hasProcesses } from '../agent/host/container-processes.ts';
 import type { Clock } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { hostBootHere } from '../base/host-boot.ts';
@@ -43,9 +45,10 @@ export function failoverPorts(options: Options): FailoverPorts {
     createKeys,
     sign: signer(),
     probe: (address) => probe(address, clock),
+    hasProcesses,
     canFence: () => router.bindsAddresses,
     async fence(addresses) {
-      await applyFence(addresses);
+      await applyFence(addresses, 'skep-fence', options.log);
       stranded.trackFence(addresses, signal);
     },
   };

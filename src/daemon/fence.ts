@@ -1,14 +1,17 @@
 /** The fence and its state file, which the agent shares with `skep unfence` and `skep doctor`. */
+
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { namesOf } from '../agent/failover/fence.ts';
 import { fencedInstances, type SavedFailover, savedFailoverSchema } from '../agent/failover/ports.ts';
-import { SkepError } from '../base/core/errors.ts';
+import { messageOf, SkepError } from '../base/core/errors.ts';
 import { writeDurably, writeDurablySync } from '../base/durable.ts';
-import { fenceText } from '../router/core/fence.ts';
+import { type Log, silentLog } from '../base/log.ts';
+import { type FenceTable, fenceText } from '../router/core/fence.ts';
+import { applyFilters } from '../router/kernel/fence-filters.ts';
 import { runTool } from '../router/kernel/program.ts';
 
-const nftTimeoutMs = 10_000;
+const toolTimeoutMs = 10_000;
 /** packaging/network.sh reloads fences from here. A tmpfs works while the data disk is full, and is empty after a reboot. */
 const savedFences = '/run/skep/fences';
 
@@ -52,12 +55,28 @@ function saveFence(addresses: readonly string[], table: string): void {
   }
 }
 
+/** A closed fence is reapplied constantly, so each distinct failure is logged once. */
+let lastFilterFailure = '';
+
 /** Ignores the agent's shutdown, which must not leave a fence half applied. */
-export async function applyFence(addresses: readonly string[], table = 'skep-fence'): Promise<void> {
+export async function applyFence(
+  addresses: readonly string[],
+  table: FenceTable = 'skep-fence',
+  log: Log = silentLog,
+): Promise<void> {
   saveFence(addresses, table);
 
-  const { signal } = new AbortController();
-  await runTool('nft', ['-f', '-'], { signal, input: fenceText(addresses, table), deadlineMs: nftTimeoutMs });
+  const run = { signal: new AbortController().signal, deadlineMs: toolTimeoutMs };
+  await runTool('nft', ['-f', '-'], { ...run, input: fenceText(addresses, table) });
+
+  await applyFilters(addresses, table, join(savedFences, `${table}.tc`), run).catch((error: unknown) => {
+    // nftables is enough to close a fence, but it is open only once the filters are gone too.
+    if (addresses.length === 0) throw error;
+
+    const reason = messageOf(error);
+    if (reason !== lastFilterFailure) log.warn('failover.filters_failed', { reason });
+    lastFilterFailure = reason;
+  });
 }
 
 /** The names of the services that are fenced on this host, or an empty string. */
@@ -77,12 +96,15 @@ export async function liftFence(
     });
 
   const { homes = [], instances = [] } = readState(dataDir) ?? {};
-  const replaced = fencedInstances({ homes: homes.filter(({ isReplaced }) => isReplaced), instances });
+  const replaced = fencedInstances({
+    homes: homes.filter(({ isReplaced, isBlocked }) => isReplaced || isBlocked),
+    instances,
+  });
   const liftable = fencedInstances({ homes, instances }).filter((one) => !replaced.includes(one));
   if (liftable.length === 0 && replaced.length > 0)
     throw new SkepError(
       'InvalidStateTransition',
-      `${namesOf(replaced)} already failed over to another host`,
+      `${namesOf(replaced)} already failed over to another host, or is about to`,
       {
         hint: 'to see where the data is now: skep volumes',
       },

@@ -39,7 +39,7 @@ export function mirrorPorts({ config, clock, log, signal, stranded }: Options): 
     databaseFiles,
     tunnel: new HaproxyTunnel({ ...directories, listenAddress, socketOf, clock, signal }),
     async gate(addresses) {
-      await applyFence(addresses, 'skep-gate');
+      await applyFence(addresses, 'skep-gate', log);
       stranded.trackFence(addresses, signal, 'gate');
     },
     async imageDefaults(image, until) {

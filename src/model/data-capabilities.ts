@@ -90,6 +90,14 @@ export const dataCapabilities = {
     format: 6,
     fields: { volume: ['job.isApplication'] },
   },
+  // As the leader, an older server would never lift a block.
+  handovers: {
+    servers: 'handovers',
+    cells: 'handovers',
+    what: 'moving volumes while Docker is down',
+    format: 6,
+    fields: { volume: ['job.blockedPair'], presence: ['failover.blocked'] },
+  },
   failoverDrills: {
     servers: 'failover-drills',
     cells: 'failover-drills',

@@ -35,6 +35,8 @@ export const failoverPresenceSchema = z.object({
   consents: z.array(z.string().max(64)).max(256),
   /** The IDs of the copies that it has fenced. */
   fenced: z.array(z.string().max(64)).max(10_000),
+  /** The pairs whose containers it has blocked for a handover. */
+  blocked: z.array(z.string().max(64)).max(10_000).optional(),
 });
 
 const peerSchema = z.object({ cellId: cellIdSchema, address: z.string(), publicKey: z.string() });

@@ -36,6 +36,8 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     to: cellIdSchema,
     /** The job moves an application, so its volumes may include mirrors and differ in `from`. */
     isApplication: z.boolean().optional(),
+    /** Present if Docker is down on the home: the failover pair under which it has blocked this volume's containers. */
+    blockedPair: z.string().optional(),
     /** Set when the new home counts: since when the service is away, and how many instances ran until then. */
     switched: z
       .object({

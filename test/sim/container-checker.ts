@@ -122,6 +122,7 @@ export class ContainerChecker {
       spec.identity.instanceGuid === identity.instanceGuid && mayBeUnhealthy(spec.image);
     if (
       [...host.engine.containers.values()].some(isUnhealthy) ||
+      (host.failover.fenced.length > 0 && this.#options.store.mayHandOver(host.cellId)) ||
       this.#options.ledger?.isCutOff(identity) === true
     )
       return;

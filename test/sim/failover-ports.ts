@@ -1,7 +1,9 @@
 /** The failover guard's disk, datagrams and fence on a simulated host. */
+
 import type { FailoverPorts, SavedFailover } from '../../src/agent/failover/ports.ts';
 import type { ArrivedTry } from '../../src/api/status/port-tries.ts';
 import { alivePort } from '../../src/model/reserved-ports.ts';
+import type { FakeRuntime } from '../kit/cells/fake-runtime.ts';
 import type { SimProcess } from './process.ts';
 import type { World } from './world.ts';
 
@@ -32,7 +34,7 @@ export class SimFailover {
     }));
   }
 
-  portsFor(process: SimProcess): FailoverPorts {
+  portsFor(process: SimProcess, engine: FakeRuntime): FailoverPorts {
     const { network, clock } = this.#world;
     const name = this.#name;
     const hostAt = (address: string): string => `c${address.split('.').at(-1)}`;
@@ -60,6 +62,7 @@ export class SimFailover {
         await process.clock.sleep(isUp ? 2 : 2_000, process.death);
         return isUp;
       },
+      hasProcesses: async (containerIds) => engine.running().some(({ id }) => containerIds.includes(id)),
       canFence: () => true,
       fence: async (addresses) => {
         this.fenced = addresses;

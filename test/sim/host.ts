@@ -141,7 +141,7 @@ export class SimHost {
       meter: fakeMeter(process.clock),
       createEmulator: fakeEmulator,
       ...this.disk?.portsFor(process),
-      failoverPorts: this.failover.portsFor(process),
+      failoverPorts: this.failover.portsFor(process, this.engine),
       rebooter: this.bootMs === undefined ? undefined : this.#rebooter(this.bootMs),
       portTries: this.failover,
       clock: process.clock,

@@ -5,6 +5,7 @@
  */
 
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
+import type { CellPresence } from '../../src/model/cell.ts';
 import type { CellSpec } from '../../src/model/cell-spec.ts';
 import type { DesiredLrp } from '../../src/model/desired-lrp.ts';
 import type { Rebalance } from '../../src/model/rebalance.ts';
@@ -207,7 +208,9 @@ export class StoreChecker {
         log.add(this.#writer, `${name}: ${tellActual(before)} → ${tellActual(after)}`);
         const from = before?.cellId;
         const isMoved = this.#moving.has(before?.instanceGuid ?? '') || this.#hasTurn(parsed);
-        const isLost = from !== undefined && (!this.presences.has(from) || this.drained.has(from) || isMoved);
+        const isLost =
+          from !== undefined &&
+          (!this.presences.has(from) || this.drained.has(from) || isMoved || this.mayHandOver(from));
         const isOneShot =
           this.desired.get(`/skep/v1/desired/${(before ?? after)?.guid}`)?.completes === 'must';
         const fault = actualFault({ before, after, taken, isLost, isOneShot, now: this.#options.now() });
@@ -369,6 +372,12 @@ export class StoreChecker {
       if (task.cellId === cellId && (task.state === 'PENDING' || task.state === 'RUNNING')) add(task);
     }
     return used;
+  }
+
+  /** A host with failover gives up its instances without an order when its Docker is down. */
+  mayHandOver(cellId: string): boolean {
+    const { engine, failover } = JSON.parse(this.presences.get(cellId) ?? '{}') as Partial<CellPresence>;
+    return engine?.ok === false && failover !== undefined;
   }
 
   isPresent(cellId: string): boolean {

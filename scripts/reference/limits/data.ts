@@ -14,6 +14,7 @@ import { clonesMax } from '../../../src/agent/volumes/core/copy-runs.ts';
 import { avoidMs, dialDeadlineMs } from '../../../src/agent/volumes/direct-line.ts';
 import { copyWaitMs } from '../../../src/agent/volumes/lease.ts';
 import { draftKeptMs, snapshotPauseMs } from '../../../src/agent/volumes/update-snapshots.ts';
+import { handoverDelayMs } from '../../../src/api/failover/handover.ts';
 import { failoverDelayMs, permitMs, rebootDelayMs } from '../../../src/api/failover/rules.ts';
 import { databaseSilenceMs } from '../../../src/api/mirror/rules.ts';
 import { clusterLimits } from '../../../src/api/status/cluster-limits.ts';
@@ -62,6 +63,7 @@ export const dataTopics: readonly Topic[] = [
         'Minimum interval between syncs, unless failover needs a shorter one',
         `${count(restFactor)} times the last pause`,
       ],
+      ['Docker outage before volumes with failover move', time(handoverDelayMs)],
       ['Isolation before a host fences its services', time(permitMs)],
       ['Delay before an automatic failover', time(failoverDelayMs)],
       ['Failover delay after a clean shutdown', time(rebootDelayMs)],

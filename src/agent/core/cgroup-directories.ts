@@ -1,4 +1,5 @@
 /** Finds the directories of a container's control groups on this host, for both versions. */
+import { parseMounts } from './mount-table.ts';
 
 /** A mounted file system of control groups. `root`: which part of the hierarchy it shows. */
 export interface CgroupMount {
@@ -25,23 +26,13 @@ export interface CgroupDirectories {
 export function parseCgroupMounts(mountinfo: string): CgroupMounts {
   const v1 = new Map<string, CgroupMount>();
   let v2: CgroupMount | undefined;
-  for (const line of mountinfo.split('\n')) {
-    const [before = '', after = ''] = line.split(' - ');
-    const [, , , root = '/', point = ''] = before.split(' ').map(unescaped);
-    const [type, , options = ''] = after.split(' ');
+  for (const { point, root, type, options } of parseMounts(mountinfo)) {
     const mount = { point, root };
     if (type === 'cgroup2') v2 ??= mount;
     if (type !== 'cgroup') continue;
     for (const controller of options.split(',')) if (!v1.has(controller)) v1.set(controller, mount);
   }
   return { v1, v2 };
-}
-
-/** A space in a path is written as `\040`. */
-function unescaped(field: string): string {
-  return field.replace(/\\([0-7]{3})/g, (_all, digits: string) =>
-    String.fromCharCode(Number.parseInt(digits, 8)),
-  );
 }
 
 /** Reads /proc/PID/cgroup: the path for each controller. '' stands for version 2. See cgroups(7). */

@@ -75,6 +75,7 @@ export class CellFailover {
       name: group[0]?.identity.guid ?? '',
       address: group.find(({ ipAddress }) => ipAddress !== '')?.ipAddress ?? '',
       sets: group.flatMap(({ identity }) => identity.volumes?.map(({ setId }) => setId) ?? []),
+      containers: group.map(({ id }) => id),
     }));
     const starting = [...this.#starting].map((instance) => ({
       ...instance,

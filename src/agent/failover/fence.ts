@@ -36,9 +36,9 @@ export class Fence {
     return this.#instances.some((one) => one.instanceGuid === instanceGuid);
   }
 
-  /** Reloads a closed fence every time, because a firewall reload may have flushed it. Never throws. */
-  async apply(instances: readonly GuardedInstance[]): Promise<void> {
-    if (instances.length === 0 && this.#isOpen) return;
+  /** Reloads a closed fence every time, because a firewall reload may have flushed it. Returns false on failure. */
+  async apply(instances: readonly GuardedInstance[]): Promise<boolean> {
+    if (instances.length === 0 && this.#isOpen) return true;
 
     const [before, after] = [namesOf(this.#instances), namesOf(instances)];
     if (after !== before) this.#logChange(before, after);
@@ -48,9 +48,11 @@ export class Fence {
     try {
       await this.#ports.fence([...new Set(instances.flatMap(({ address }) => address || []))]);
       this.#isOpen = instances.length === 0;
+      return true;
     } catch (error) {
       this.#log.error('failover.fence_failed', { reason: messageOf(error) });
       this.#kill(instances.map(({ instanceGuid }) => instanceGuid));
+      return false;
     }
   }
 

@@ -37,6 +37,7 @@ async function standbyHost() {
     probe: async () => false,
     canFence: () => true,
     fence: async () => undefined,
+    hasProcesses: async () => false,
     takeLiftRequest: () => false,
   };
 

@@ -1,4 +1,5 @@
 /** Runs this host's side of automatic failover, as the home of some volumes and the standby of others. */
+
 import type { StandbyAnswer, StandbyAsk } from '../../api/failover/protocol.ts';
 import { maySendGrant, renewEveryMs } from '../../api/failover/rules.ts';
 import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
@@ -7,6 +8,7 @@ import { messageOf } from '../../base/core/errors.ts';
 import { type Rng, randomName } from '../../base/core/rng.ts';
 import type { Log } from '../../base/log.ts';
 import type { CellPresence } from '../../model/cell.ts';
+import { limit } from '../limit.ts';
 import type { Links } from '../links/links.ts';
 import { Fence } from './fence.ts';
 import { HomeRole } from './home-role.ts';
@@ -39,6 +41,7 @@ export class FailoverGuard {
   readonly #peers: PeerLink;
   readonly #home: HomeRole;
   readonly #standby: StandbyRole;
+  readonly #fenceTurn = limit(1);
   #instances: GuardedInstance[];
   /** What is on disk. Other hosts are told only this. */
   #durable: SavedFailover | undefined;
@@ -66,8 +69,29 @@ export class FailoverGuard {
   get presence(): CellPresence['failover'] {
     if (this.#durable === undefined || !this.#options.ports.canFence()) return undefined;
 
-    const fenced = [...new Set(fencedInstances(this.#durable).flatMap(({ sets }) => sets))];
-    return { publicKey: this.#keys.publicKey, consents: this.#durable.consents, fenced };
+    const { homes, instances, consents } = this.#durable;
+    const blocked = homes.flatMap(({ pair, isBlocked }) => (isBlocked ? pair.id : []));
+    const unpermitted = fencedInstances({ homes: homes.filter(({ isBlocked }) => !isBlocked), instances });
+    const fenced = [...new Set(unpermitted.flatMap(({ sets }) => sets))];
+    return { publicKey: this.#keys.publicKey, consents, fenced, ...(blocked.length > 0 && { blocked }) };
+  }
+
+  /** The pairs in which this host is the home, and their containers as Docker last listed them. */
+  get guarded(): Pick<SavedFailover, 'homes' | 'instances'> {
+    return { homes: this.#home.saved, instances: this.#instances };
+  }
+
+  /** Fences the pairs' containers and blocks their restart. Throws if that cannot be saved. */
+  async block(pairIds: readonly string[]): Promise<{ isSaved: boolean; isFenced: boolean }> {
+    this.#home.block(pairIds);
+    const isFenced = await this.#applyFence();
+
+    await this.#saving;
+    await this.#save();
+    const isSaved = pairIds.every((id) =>
+      this.#durable?.homes.some((one) => one.pair.id === id && one.isBlocked),
+    );
+    return { isSaved, isFenced };
   }
 
   /** Starts the timer, which stops automatically once this host has no volume with failover. */
@@ -154,9 +178,17 @@ export class FailoverGuard {
 
     this.#home.countAttempt(clock.monotonic());
     if (ports.takeLiftRequest()) this.#home.liftFences();
-    await this.fence.apply(fencedInstances(this.#state));
+    await this.#applyFence();
 
     this.#saveInBackground();
+  }
+
+  /** One at a time, so that an older fence never replaces a newer one. It also finishes during a shutdown. */
+  #applyFence(): Promise<boolean> {
+    return this.#fenceTurn.run(
+      () => this.fence.apply(fencedInstances(this.#state)),
+      new AbortController().signal,
+    );
   }
 
   #saveInBackground(): void {

@@ -39,8 +39,8 @@ export class HomeRole {
   }
 
   mayStartOn(setId: string, now: number): boolean {
-    const allows = ({ isReplaced, isArmed, isLifted, permit }: Home): boolean =>
-      !isReplaced && (!isArmed || isLifted || mayStart(permit, now));
+    const allows = ({ isReplaced, isArmed, isLifted, isBlocked, permit }: Home): boolean =>
+      !isReplaced && !isBlocked && (!isArmed || isLifted || mayStart(permit, now));
     return [...this.#homes.values()].filter(({ pair }) => pair.data === setId).every(allows);
   }
 
@@ -72,6 +72,9 @@ export class HomeRole {
   }
 
   acceptVerdict(pair: FailoverPair, verdict: PairVerdict, sentAt: number, now: number): void {
+    // A restored store may have forgotten a handover, and no standby host has recorded it.
+    const { isBlocked, isReplaced } = this.#homes.get(pair.id) ?? {};
+    if (isBlocked && isReplaced) return;
     if (verdict === 'released') return void this.#homes.delete(pair.id);
 
     const fresh = { pair, isArmed: false, isLifted: false, isReplaced: false, permit: permitAtStart(false) };
@@ -80,6 +83,10 @@ export class HomeRole {
 
     if (verdict === 'replaced') home.isReplaced = true;
     if (verdict === 'granted') renew(home, sentAt, now);
+  }
+
+  block(pairIds: readonly string[]): void {
+    for (const home of this.#homes.values()) if (pairIds.includes(home.pair.id)) home.isBlocked = true;
   }
 
   liftFences(): void {

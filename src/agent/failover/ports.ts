@@ -30,6 +30,8 @@ export const savedFailoverSchema = z.object({
       /** Root lifted the fence. This lasts until the next permit. */
       isLifted: z.boolean(),
       isReplaced: z.boolean(),
+      /** Set for a handover. Its containers stay fenced and cannot start until the pair ends, regardless of permits. */
+      isBlocked: z.boolean().optional(),
     }),
   ),
   /** Pairs in which this host is the standby. */
@@ -38,7 +40,13 @@ export const savedFailoverSchema = z.object({
   progress: standbyProgressSchema.optional(),
   /** The containers to fence, saved so that fencing never waits for Docker or a server. */
   instances: z.array(
-    z.object({ instanceGuid: z.string(), name: z.string(), address: z.string(), sets: z.array(z.string()) }),
+    z.object({
+      instanceGuid: z.string(),
+      name: z.string(),
+      address: z.string(),
+      sets: z.array(z.string()),
+      containers: z.array(z.string()).optional(),
+    }),
   ),
 });
 export type SavedFailover = z.infer<typeof savedFailoverSchema>;
@@ -63,12 +71,16 @@ export interface FailoverPorts {
   canFence(): boolean;
   /** Drops all traffic to and from exactly these container addresses. */
   fence(addresses: readonly string[]): Promise<void>;
+  /** Asks the kernel whether any process belongs to these containers or mounts these directories. Throws if unsure. */
+  hasProcesses(containerIds: readonly string[], directories: readonly string[]): Promise<boolean>;
   /** Whether root has run `skep unfence` since the last call. */
   takeLiftRequest(): boolean;
 }
 
 export function fencedInstances({ homes, instances }: Pick<SavedFailover, 'homes' | 'instances'>) {
-  const fenced = homes.filter(({ isFenced, isLifted, isReplaced }) => isReplaced || (isFenced && !isLifted));
+  const fenced = homes.filter(
+    ({ isFenced, isLifted, isReplaced, isBlocked }) => isReplaced || isBlocked || (isFenced && !isLifted),
+  );
   const sets = new Set(fenced.map(({ pair }) => pair.data));
   return instances.filter((instance) => instance.sets.some((set) => sets.has(set)));
 }

@@ -39,6 +39,8 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
           return await sendData(socket, (await options.failoverPorts?.probe(ask.address)) === true);
         case 'standby':
           return await sendData(socket, (await cell.failover.guard?.answerLeader(ask)) ?? 'unpaired');
+        case 'handover':
+          return await sendData(socket, await cell.handover.answerLeader(ask));
         case 'mirror':
           return await sendData(socket, await answerAboutMirror(ask.mirror));
         case 'foreign':

@@ -19,6 +19,8 @@ interface Options {
   owner(): SpecOwner;
   /** Brings in data that belongs to the volume but lies outside it. No container runs on it meanwhile. */
   gather?(volumeId: string): Promise<void>;
+  /** Whether the volume is known to be unused without asking Docker. */
+  isHandedOver?(volumeId: string): Promise<boolean>;
 }
 
 export class CellVolumes {
@@ -76,7 +78,9 @@ export class CellVolumes {
   /** Runs the work while no container that mounts the volume starts. Throws `ResourceConflict` when one still runs. */
   whileStopped<T>(volumeId: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     return this.inTurn(volumeId, signal, async () => {
-      const [one] = await this.mounting(volumeId, signal);
+      const [one] = (await this.#options.isHandedOver?.(volumeId))
+        ? []
+        : await this.mounting(volumeId, signal);
       if (one !== undefined)
         throw new SkepError(
           'ResourceConflict',

@@ -10,6 +10,7 @@ import {
   type ForeignAsk,
   importedPathSchema,
 } from '../applications/foreign-shapes.ts';
+import { handoverStates } from '../failover/handover.ts';
 import { standbyAnswerSchema } from '../failover/protocol.ts';
 import { rebootAnswerSchema } from '../hosts/reboot-question.ts';
 import { copiesSchema } from '../images/image-copies.ts';
@@ -146,6 +147,10 @@ export const cellQuestions = {
   standbyVerdict: {
     request: (ask: ActionFields<VolumeAsk, 'standby'>) => aboutVolume({ action: 'standby', ...ask }),
     answer: standbyAnswerSchema,
+  },
+  handOver: {
+    request: (ask: ActionFields<VolumeAsk, 'handover'>) => aboutVolume({ action: 'handover', ...ask }),
+    answer: z.enum(handoverStates),
   },
   primaryStatus: { request: aboutMirror('primary'), answer: primaryStatusSchema },
   primaryShutdown: { request: aboutMirror('shutdown'), answer: logPositionSchema },

@@ -25,3 +25,12 @@ export type StandbyAsk = z.infer<typeof standbyAskSchema>;
 /** `unprobed`: the home's kernel does not respond to this host, so a dead agent would look like a dead host. */
 export const standbyAnswerSchema = z.enum([...standbyVerdicts, 'unprobed']);
 export type StandbyAnswer = z.infer<typeof standbyAnswerSchema>;
+
+/** Asks a home whose Docker is down to block the containers of these pairs, if that is allowed. */
+export const handoverAskSchema = z.object({
+  action: z.literal('handover'),
+  pairIds: z.array(z.string()).min(1),
+  /** A person has asked for a takeover, so containers that are still running are fenced. */
+  isTakeover: z.boolean(),
+});
+export type HandoverAsk = z.infer<typeof handoverAskSchema>;

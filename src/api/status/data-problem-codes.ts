@@ -9,7 +9,7 @@ export const volumeKinds = {
     ...volumeError,
     ...volumeWarning,
     means:
-      'the host that stores the volume is down, has lost the data, or has a full or unreadable disk. If the volume is unused, this is only a warning',
+      'the host that stores the volume is down, has lost the data, or has a full or unreadable disk. If the volume is unused, this is only a warning. For a volume with failover, this also reports that Docker is down on its host',
   },
   'volume.conflict': {
     ...volumeError,

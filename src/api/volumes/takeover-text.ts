@@ -12,9 +12,12 @@ export function takeoverLines(takeover: Takeover, now: Millis, timeOf: (at: Mill
   const { from, to, lostAt, copies, warnings } = takeover;
   const oldest = Math.min(...copies.map(({ at }) => at));
   const asides = copies.map(({ volume, epoch }) => `${volume}@${epoch}`).join(', ');
+  const cause = takeover.isEngineDown
+    ? `Docker is down on ${from}, so Skep fences the containers there first.`
+    : `The data is no longer on ${from}'s disk.`;
   const loss =
     lostAt === undefined
-      ? [`Writes since ${timeOf(oldest)} will be missing. The data is no longer on ${from}'s disk.`]
+      ? [`Writes since ${timeOf(oldest)} will be missing. ${cause}`]
       : [
           `Writes from ${timeOf(oldest)} until ${from} was lost at ${timeOf(lostAt)} (${spanOf(lostAt - oldest)}) will be missing.`,
           `${from} may still be running and writing to the volume. Those writes will also be missing after the failover. Power off that host if you can.`,

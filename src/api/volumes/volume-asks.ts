@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { drawnIdSchema } from '../../model/volume.ts';
 import { foreignAskSchema } from '../applications/foreign-shapes.ts';
-import { probeAskSchema, standbyAskSchema } from '../failover/protocol.ts';
+import { handoverAskSchema, probeAskSchema, standbyAskSchema } from '../failover/protocol.ts';
 import { mirrorAskSchema } from '../mirror/protocol.ts';
 import { backupAskSchema } from './backup-asks.ts';
 import { receiveAskSchema, sendAskSchema } from './copy-asks.ts';
@@ -34,6 +34,7 @@ export const volumeAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('mirror'), mirror: mirrorAskSchema }),
   probeAskSchema,
   standbyAskSchema,
+  handoverAskSchema,
   sendAskSchema,
   receiveAskSchema,
   checkAskSchema,

@@ -18,8 +18,10 @@ const volumes = z.array(z.string());
 const takeoverSchema = z.object({
   from: cellIdSchema,
   to: cellIdSchema,
-  /** When the cluster lost the home. Absent: it is there, but its disk has lost the data. */
+  /** When the cluster lost the home. Absent: it is there, but its Docker is down or its disk has lost the data. */
   lostAt: z.number().optional(),
+  /** Docker is down on the home, which fences the containers before the takeover. */
+  isEngineDown: z.boolean().optional(),
   /** `at`: the copy holds every write before this time. `epoch`: that of the old copy. */
   copies: z.array(
     z.object({

@@ -11,6 +11,7 @@ import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
 import { isReady } from '../../model/instance-problem.ts';
 import type { Volume } from '../../model/volume.ts';
 import { isAutomatic, protectionOf } from '../../model/volume-protection.ts';
+import { blockedPairOf } from '../../store/core/failover.ts';
 import { olderServer } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumesKept } from '../../store/core/volumes.ts';
@@ -91,6 +92,8 @@ function isStarting(
 }
 
 function isFailingOver({ cells }: ClusterState, volume: Volume): boolean {
+  if (blockedPairOf(volume) !== undefined) return true;
+
   const protection = protectionOf(volume);
   if (volume.home === undefined || cells.has(volume.home) || !isAutomatic(protection)) return false;
   return protection.pairedHost !== undefined && protection.failover.obstacle === undefined;

@@ -12,7 +12,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { dataBeside } from '../volumes/beside.ts';
-import { requireCell, startMove } from '../volumes/copy-handlers.ts';
+import { refuseEngineDown, requireCell, startMove } from '../volumes/copy-handlers.ts';
 import { chooseDestination, defaultDestinations, refuseSources, whyStays } from '../volumes/move-plan.ts';
 import { existingApplication } from './records.ts';
 import { volumesIn } from './volumes.ts';
@@ -60,6 +60,7 @@ async function selectVolumes(
   const to = chooseDestination(context, movable, candidates);
   const volumes = movable.filter(({ home }) => home !== to);
   refuseSources(state, volumes);
+  for (const volume of volumes) refuseEngineDown(state, volume);
   return { to, volumes };
 }
 
@@ -118,7 +119,7 @@ const moveApplication: Handler<'moveApplication'> = async (context, { params: { 
   const move = await describeMove(context, name, selection, call);
   if (job !== undefined || volumes.length === 0) return move;
 
-  return { ...move, job: await startMove(context, call, volumes, { to, isApplication: true }) };
+  return { ...move, job: await startMove(context, call, volumes, () => ({ to, isApplication: true })) };
 };
 
 export const applicationMoveHandlers = { planApplicationMove, moveApplication };

@@ -20,6 +20,7 @@ import { MirrorMonitor } from '../mirror/monitor.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { failOver } from '../volumes/takeover.ts';
 import { withEarlierStandbys } from '../volumes/targets.ts';
+import { pursueHandover } from './handover.ts';
 import { askTimeoutMs, type HomeProbes } from './home-probes.ts';
 import { type Group, recordedObstacle, standbyObstacle } from './obstacles.ts';
 import { withCurrentPair } from './pairing.ts';
@@ -68,6 +69,11 @@ export class GroupMonitor {
     }
 
     const paired = await this.#renewPairs(group);
+    const handover = await pursueHandover(this.#context, this.#call, paired, home);
+    if (handover !== undefined) {
+      await this.#saveStatus(paired, handover);
+      return handover.obstacle ? checkEveryMs.ready : checkEveryMs.unready;
+    }
     if (await this.#mirror.detect(paired, home)) return 0;
 
     const obstacle = recordedObstacle(state, paired, home) ?? ofHost;

@@ -12,6 +12,7 @@ import { type JobOf, jobLabels } from '../../model/volume-job.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
+import { isEngineDown } from '../../store/core/failover.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
@@ -47,6 +48,15 @@ export function requireHomeWithData(state: ClusterState, volume: Volume): CellId
   );
 }
 
+/** An ordinary move needs Docker to stop the containers. */
+export function refuseEngineDown(state: ClusterState, volume: Volume): void {
+  if (!isEngineDown(state, volume.home)) return;
+  throw refusal(
+    `volume ${volumeText(volume)} is on ${volume.home}, where Docker is not responding`,
+    `restart Docker there, or see other options: skep volume show ${volumeText(volume)}`,
+  );
+}
+
 export function requireCell(state: ClusterState, cellId: CellId): void {
   if (!state.cells.has(cellId) && state.roster?.value.cells[cellId] === undefined)
     throw noSuchCell(state, cellId);
@@ -66,9 +76,10 @@ const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell
   requireCell(state, to);
   if (volume.home === to) throw new SkepError('ResourceExists', `volume ${volumes[0]} is already on ${to}`);
   const from = requireHomeWithData(state, volume);
+  refuseEngineDown(state, volume);
   refuseTarget(context, all, to);
 
-  return { job: await startMove(context, call, all, { to }), from, volumes };
+  return { job: await startMove(context, call, all, () => ({ to })), from, volumes };
 };
 
 /** Returns the ID of the job. */
@@ -76,7 +87,7 @@ export async function startMove(
   context: ApiContext,
   call: Call,
   volumes: readonly Volume[],
-  move: Pick<JobOf<'move'>, 'to' | 'isApplication'>,
+  moveOf: (volume: Volume) => Pick<JobOf<'move'>, 'to' | 'isApplication' | 'blockedPair'>,
 ): Promise<string> {
   const id = randomName(context.rng);
   const job = {
@@ -85,19 +96,21 @@ export async function startMove(
     by: call.actor,
     since: context.clock.now(),
     volumes: volumes.length,
-    ...move,
   } as const;
 
   await changeVolumes(context, call, volumes, {
     change(one) {
       const from = requireHomeWithData(context.replica.state, one);
-      if (volumes.some((seen) => seen.id === one.id && seen.home === from))
-        return withJob(one, { ...job, from });
+      const seen = volumes.find((volume) => volume.id === one.id);
+      if (seen?.home === from) return withJob(one, { ...job, ...moveOf(seen), from });
       throw new SkepError('ResourceConflict', `volume ${volumeText(one)} has just moved to ${from}`, {
         hint: 'try again',
       });
     },
-    line: ({ home }) => ({ type: 'volume.changed', message: `requested a move from ${home} to ${move.to}` }),
+    line: (one) => ({
+      type: 'volume.changed',
+      message: `requested a move from ${one.home} to ${moveOf(one).to}`,
+    }),
   });
   return id;
 }

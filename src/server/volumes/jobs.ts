@@ -2,12 +2,14 @@
  * Drives the jobs on volumes, and begins those that are due. It runs on the leader, and decides from records alone. So
  * the next leader continues where this one died.
  */
+
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { JobOf, VolumeJob } from '../../model/volume-job.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { blockedPairOf } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
 import { type LeaderLoop, leaderLoop, type Term } from '../leader-loop.ts';
@@ -103,7 +105,8 @@ class Driver {
       const kind = first?.job && this.#kinds.get(first.job.kind);
       if (first?.job === undefined || kind === undefined) continue;
       // The hold of a new volume has stopped nothing.
-      const isUrgent = first.hold !== undefined && first.isNew !== true;
+      const isUrgent =
+        (first.hold !== undefined && first.isNew !== true) || blockedPairOf(first) !== undefined;
       const mayWait = first.job.cancelledBy === undefined && !isUrgent;
       if (mayWait && !this.#hasRoom(first.job.kind)) continue;
       this.#start(kind, [first, ...others], first.job);

@@ -10,8 +10,11 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { blockedPairOf } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { lrpsMounting } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
+import { askToBlock, requireBlock } from '../failover/home-block.ts';
 import { updatesBeforePause } from '../updates/at-risk.ts';
 import { refuseOlderHome } from './image-data.ts';
 import type { JobKind } from './jobs.ts';
@@ -80,8 +83,9 @@ async function copyAndSwitch(move: Move): Promise<void> {
   const parts = new MoveParts(move);
   try {
     await parts.plan();
-    const stopped = await stopUsers(move, parts);
+    const stopped = await (isHandover(move) ? catchUpBlocked : stopUsers)(move, parts);
     const deliveryOf = await parts.deliver();
+    if (isHandover(move)) await confirmStopped(move);
 
     const why = whyNoTarget(move.context.replica.state, to);
     if (why !== undefined) throw new SkepError('Unavailable', `host ${to} ${why}`);
@@ -99,6 +103,8 @@ async function switchHome(
 ): Promise<void> {
   const progress = { text: `starting on ${move.job.to}` };
   const change = (volume: Volume): Volume => {
+    if (isHandover(move)) requireBlock(volume, blockedPairOf(volume));
+
     const { activate, leftBehind } = deliveryOf(volume);
     const job = { ...move.job, from: sourceOf(move, volume), switched: { ...stopped, leftBehind }, progress };
     return { ...activate(withoutHold(volume)), job };
@@ -124,6 +130,26 @@ const runningOn = (state: ClusterState, move: Move, cellId: CellId): number =>
     ({ instance, cellId: at }) =>
       at === cellId && instance && state.claimOn(cellId, instance.guid)?.record.value.state === 'RUNNING',
   ).length;
+
+/** Docker is down on the home, whose agent has blocked the containers. That takes the place of the hold. */
+const isHandover = ({ job }: Move): boolean => job.blockedPair !== undefined;
+
+async function catchUpBlocked(move: Move, parts: MoveParts): Promise<Stopped> {
+  await parts.catchUp();
+
+  const { state } = move.context.replica;
+  const services = lrpsMounting(state, move.volumes).filter(({ guid, instances, completes }) => {
+    const hasCompleted = state.actual.get(guid)?.get(0)?.ordinary?.value.state === 'COMPLETED';
+    return instances > 0 && completes !== 'must' && !hasCompleted;
+  });
+  return { awaySince: move.job.since, instances: services.length };
+}
+
+/** A Docker that was only hanging may have carried out an old start request during the sync. */
+async function confirmStopped({ context, job: { from }, volumes, signal }: Move): Promise<void> {
+  if ((await askToBlock(context, from, volumes, { signal })) !== 'stopped')
+    throw new SkepError('ResourceConflict', `a container may have started on ${from} during the final sync`);
+}
 
 /** Copies while the instances run, checks once more that the move can succeed, and stops them. */
 async function stopUsers(move: Move, parts: MoveParts): Promise<Stopped> {
@@ -177,6 +203,13 @@ async function awaitStart(move: Move): Promise<void> {
     const end = { at: clock.now(), outcome: 'failed', text } as const;
     return await move.save((volume) => jobEnded(volume, end), { type: 'volume.failed', message: text });
   }
+  if (isHandover(move))
+    return await move.finish(
+      (volume) => volume,
+      `${moved} with a final sync, because Docker was down`,
+      'volume.changed',
+    );
+
   const away =
     instances === 0 ? 'No instances were running' : `Downtime was ${secondsText(clock.now() - awaySince)}`;
   const left =

@@ -16,6 +16,7 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { waysWithoutHome } from '../../store/core/volume-ways.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
+import { handoverProblems } from '../failover/handover-problems.ts';
 import { lostWriteProblems } from '../failover/lost-writes.ts';
 import { fencedProblems, homeDownProblem, unprotectedProblems } from '../failover/problems.ts';
 import { blockedProblems, fallbackProblems, mirrorProblems } from '../mirror/problems.ts';
@@ -182,9 +183,11 @@ function codedProblems(
   now: Millis,
 ): (readonly [ProblemCode, VolumeProblem])[] {
   const address = volume.home && state.cells.get(volume.home)?.value.address;
+  const handover = handoverProblems(state, volume);
   const coded = (code: ProblemCode, all: readonly VolumeProblem[]) => all.map((one) => [code, one] as const);
   return [
     ...coded('volume.home', homeProblems(state, volume, now)),
+    ...coded('volume.home', handover),
     ...coded('volume.conflict', foundProblems(state, volume)),
     ...coded('volume.fenced', fencedProblems(state, volume)),
     ...coded('volume.outside-writer', outsideWriterProblems(state, volume)),
@@ -194,7 +197,7 @@ function codedProblems(
     ...coded('volume.incomplete', outsideProblems(state, volume)),
     ...coded('volume.failed-over', lostWriteProblems(state, volume)),
     ...coded('volume.retained', retainedCopyProblems(state, volume)),
-    ...coded('volume.unprotected', unprotectedProblems(state, volume)),
+    ...coded('volume.unprotected', handover.length > 0 ? [] : unprotectedProblems(state, volume)),
     ...coded('volume.fallback', fallbackProblems(volume)),
     ...coded('volume.separated', separationProblems(state, volume)),
     ...coded('volume.mirror', mirrorProblems(state, volume)),

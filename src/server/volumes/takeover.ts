@@ -10,10 +10,12 @@ import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type DataSet, switchData, type Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { isEngineDown } from '../../store/core/failover.ts';
 import { failoverGroupOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { canHandOver, fenceForTakeover, pairIdOf, requireBlock } from '../failover/home-block.ts';
 import { latestState } from '../write.ts';
 import { changeVolumes } from './change.ts';
 import { checkCopy } from './check-copy.ts';
@@ -44,10 +46,13 @@ function planTakeover({ replica: { state }, explainer }: ApiContext, id: VolumeI
     );
 
   const volumes = togetherWith(state, volume).filter(({ isNew }) => isNew !== true);
-  if (state.cells.has(from) && volumes.every(({ data }) => hasSet(state, { cellId: from, id: data })))
+  const isIntact = volumes.every(({ data }) => hasSet(state, { cellId: from, id: data }));
+  if (isIntact && !canHandOver(state, volumes, from))
     throw refusal(
       `volume ${text} is on host ${from}, which is not marked as lost`,
-      `to move the volume to another host without losing data: skep volume move ${text} HOST`,
+      isEngineDown(state, from)
+        ? `restart Docker on ${from}, or power the host off and try again`
+        : `to move the volume to another host without losing data: skep volume move ${text} HOST`,
     );
 
   const to = requireCopy(state, volume, volume).cellId;
@@ -64,6 +69,7 @@ function planTakeover({ replica: { state }, explainer }: ApiContext, id: VolumeI
     from,
     to,
     lostAt: state.cells.has(from) ? undefined : (state.roster?.value.cells[from]?.lostAt ?? 0),
+    ...(isIntact && { isEngineDown: true }),
     copies: pairs.map(describeCopy),
     warnings: [
       ...pairs.flatMap(damageWarning),
@@ -154,18 +160,22 @@ const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body
   const now = context.clock.now();
   const { pairs, ...planned } = planTakeover(context, params);
   const takeover = dated(planned.takeover, now);
-  const { from, to, lostAt = now } = takeover;
+  const { from, to } = takeover;
   const volumes = pairs.map(({ volume }) => volume);
 
   refuseOlderHome(context.replica.state, volumes, to);
   const copyIds = pairs.map(({ copy }) => copy.id);
   if (copyIds.toSorted().join() !== body.copies.toSorted().join()) throw copiesChanged(params);
   for (const pair of pairs) await confirmCopy(context, call, pair, body.acceptDamage);
+  if (takeover.isEngineDown) await fenceForTakeover(context, from, volumes, call.signal);
+  const { lostAt = context.clock.now() } = takeover;
+  const blockedPairs = new Map(takeover.isEngineDown ? volumes.map((one) => [one.id, pairIdOf(one)]) : []);
 
   await changeVolumes(context, call, volumes, {
     change(volume) {
       // This throws if the home has returned while the cell was asked.
-      planTakeover(context, params);
+      const current = planTakeover(context, params).takeover;
+      if (current.isEngineDown || takeover.isEngineDown) requireBlock(volume, blockedPairs.get(volume.id));
       return switchToCopy(volume, requirePlannedCopy(volume, pairs, params), lostAt, now);
     },
     line: (volume) => ({
@@ -193,7 +203,8 @@ export async function failOver(
   const now = context.clock.now();
   const lostBy = (volume: Volume) => ({ from: requirePlannedCopy(volume, pairs, lead).at, until: now });
   const change = (volume: Volume): Volume => {
-    const [warning] = planTakeover(context, volume).takeover.warnings;
+    const { takeover } = planTakeover(context, volume);
+    const warning = takeover.isEngineDown ? `${takeover.from} is back online` : takeover.warnings[0];
     if (warning !== undefined) throw new SkepError('InvalidStateTransition', warning);
 
     const decided = group.find(({ id }) => id === volume.id)?.failover;

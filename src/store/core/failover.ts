@@ -26,3 +26,11 @@ export function switchesOver(state: ClusterState, volume: Volume | undefined): b
   const hasFailed = last !== undefined && last.outcome !== 'done' && last.at >= drainedAt;
   return !hasFailed && lrpsMounting(state, [volume]).some(({ instances }) => instances > 0);
 }
+
+/** Whether the host's agent is connected, but its container engine is not responding. */
+export const isEngineDown = ({ cells }: ClusterState, host: CellId | undefined): boolean =>
+  host !== undefined && cells.get(host)?.value.engine.ok === false;
+
+/** The pair under which the volume is being moved off a host whose Docker is down. */
+export const blockedPairOf = ({ job }: Volume): string | undefined =>
+  job?.kind === 'move' && job.switched === undefined ? job.blockedPair : undefined;

@@ -47,6 +47,56 @@ describe.skipIf(because(noNamespaces()))('on a real kernel', { timeout: 120_000 
     ]);
   });
 
+  test('a closed fence or gate blocks the host and its bridge after nftables is flushed', async () => {
+    const lines = await runIsolated(`
+      import { applyFence } from './src/daemon/fence.ts';
+      sh('ip link add skep-1 up type bridge; ip address add 198.19.128.1/24 dev skep-1');
+      const attach = (n) => sh(\`set -e; n=\${n}; ip netns add c$n
+        ip link add port$n up master skep-1 type veth peer eth0 netns c$n
+        ip -n c$n address add 198.19.128.$n/24 dev eth0; ip -n c$n link set eth0 up\`);
+      const ping = (from, to) => \`(\${from} busybox ping -c 1 -W 2 198.19.128.\${to} >/dev/null && echo \${to}) &\`;
+      const printReachable = () => {
+        const pings = ['', 'ip netns exec c2'].flatMap((from) => [3, 4, 5].map((to) => ping(from, to)));
+        console.log(sh('nft flush ruleset; ' + pings.join(' ') + ' wait').split(/\\s/).sort().join(''));
+      };
+
+      for (const n of [2, 3, 5]) attach(n);
+      await applyFence(['198.19.128.3'], 'skep-fence', log);
+      // A gate closes before its container starts.
+      await applyFence(['198.19.128.4'], 'skep-gate', log);
+      attach(4);
+      printReachable();
+      await applyFence(['198.19.128.5'], 'skep-fence', log);
+      printReachable();
+      sh('ip link delete port3');
+      await applyFence([], 'skep-gate', log);
+      printReachable();
+      sh('echo 198.19.0.0/16 198.19.0.1 198.19.0.2 >/run/range; sh packaging/network.sh /run remove');
+      printReachable();
+      await applyFence(['198.19.128.4'], 'skep-gate', log);
+      sh('CURRENT=/run/older-release; . packaging/install/services.sh; drop_fence_filters');
+      printReachable();`);
+
+    expect(lines).toEqual(['55', '33', '44', '4455', '4455']);
+  });
+
+  test('a process that mounts part of a volume is found without Docker', async () => {
+    const lines = await runIsolated(`
+      import { spawn } from 'node:child_process';
+      import { once } from 'node:events';
+      import { hasProcesses } from './src/agent/host/container-processes.ts';
+      sh('mkdir -p "/run/my data/sub" /run/my /run/target; ln -s "my data" /run/link');
+      const script = 'mount --bind /run/link/sub /run/target && echo && exec cat';
+      const child = spawn('unshare', ['--mount', 'sh', '-c', script]);
+      await once(child.stdout, 'data');
+      console.log(await hasProcesses([], ['/run/link']), await hasProcesses([], ['/run/my']));
+      child.stdin.end();
+      await once(child, 'exit');
+      console.log(await hasProcesses([], ['/run/link']));`);
+
+    expect(lines).toEqual(['true false', 'false']);
+  });
+
   test('a host that advertises a NAT address receives heartbeats', async () => {
     const lines = await runIsolated(`
       import { failoverPorts } from './src/daemon/failover.ts';

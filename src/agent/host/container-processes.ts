@@ -1,0 +1,35 @@
+/** Finds the processes of containers in /proc, for when Docker cannot be asked. */
+import { readdir, readFile, realpath } from 'node:fs/promises';
+import { locate, mountsAny, parseMounts } from '../core/mount-table.ts';
+
+/** Control groups reveal sidecars without the volume. Mounts reveal containers that Docker started but never reported. */
+export async function hasProcesses(
+  containerIds: readonly string[],
+  directories: readonly string[],
+): Promise<boolean> {
+  const ownMounts = parseMounts(await readFile('/proc/self/mountinfo', 'utf8'));
+  const paths = await Promise.all(directories.map((path) => realpath(path)));
+  const located = paths.flatMap((path) => locate(ownMounts, path));
+
+  for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
+    const { cgroup = '', mountinfo = '' } = (await readLiveThread(pid)) ?? {};
+    if (containerIds.some((id) => cgroup.includes(id)) || mountsAny(parseMounts(mountinfo), located))
+      return true;
+  }
+  return false;
+}
+
+/** Undefined for a zombie. A process whose main thread has exited looks like one, but has other threads. */
+async function readLiveThread(pid: string): Promise<{ cgroup: string; mountinfo: string } | undefined> {
+  for (const thread of (await readdir(`/proc/${pid}/task`).catch(ignoreExited)) ?? []) {
+    const read = (name: string) =>
+      readFile(`/proc/${pid}/task/${thread}/${name}`, 'utf8').catch(ignoreExited);
+    const [cgroup, mountinfo] = await Promise.all([read('cgroup'), read('mountinfo')]);
+    if (cgroup !== undefined && mountinfo !== undefined) return { cgroup, mountinfo };
+  }
+  return undefined;
+}
+
+function ignoreExited(error: NodeJS.ErrnoException): undefined {
+  if (!['ENOENT', 'ESRCH', 'EINVAL'].includes(error.code ?? '')) throw error;
+}
