@@ -4,6 +4,7 @@ import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import type { DataSet, Volume } from '../../../src/model/volume.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
 import type { FakeSet } from '../../kit/volumes/fake-volume-directories.ts';
+import { untilGrouped } from './grouped-shop.ts';
 import { Shop } from './shop.ts';
 
 /** The longest time that the manual allows between a change and its detection. */
@@ -33,6 +34,8 @@ export async function copyScene(seed = 1) {
   await shop.untilProtected(text);
   onDisk(volume().data).files.set('a', 'first').set('b', 'second');
   await sync();
+  // Rejoining its recovery group takes one more sync.
+  await untilGrouped(shop, text);
 
   return {
     shop,
