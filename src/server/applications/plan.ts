@@ -30,7 +30,7 @@ import { migrationNote } from './migrations.ts';
 import { play } from './play.ts';
 import type { Prepared } from './prepare.ts';
 import { withPauses } from './standby-pauses.ts';
-import { plannedParts } from './verdict/parts.ts';
+import { plannedParts } from './verdict/planned-parts.ts';
 import { judge } from './verdict/verdict.ts';
 
 /** What a restore does before it deploys. */

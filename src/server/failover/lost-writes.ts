@@ -57,7 +57,7 @@ export const lostWriteProblems = (state: ClusterState, volume: Volume): VolumeVi
           },
           {
             text: 'download them, although a power failure may have truncated some',
-            command: ['volume', 'get', name, '/', 'DIRECTORY', '--changed'],
+            command: ['volume', 'get', name, '/', 'recovered', '--changed'],
             onlyReads: true,
           },
         ]

@@ -91,17 +91,6 @@ export function failoverGroupOf(state: ClusterState, volume: Volume): [Volume, .
   return [...own, ...others.filter((set) => groupIdOf(set) === id).flat()];
 }
 
-/** The volumes that would come back from the same instant now, starting with this one. */
-export function recoveryGroupOf(state: ClusterState, volume: Volume): Volume[] {
-  const copy = periodicSyncOf(volume) && currentCopyOf(volume);
-  if (copy === undefined) return [volume];
-
-  return failoverGroupOf(state, volume).filter((other) => {
-    const { at, cellId } = (periodicSyncOf(other) && currentCopyOf(other)) ?? {};
-    return at === copy.at && cellId === copy.cellId;
-  });
-}
-
 export const pinnedHostOf = (volumes: readonly Volume[]) =>
   volumes.map((volume) => periodicSyncOf(volume)?.cell).find(Boolean);
 

@@ -1,8 +1,10 @@
 /** A shop with failover whose two services' volumes form a recovery group. */
+
 import { expect } from 'vitest';
+import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import type { ApplicationInput } from '../../../src/model/application.ts';
 import type { Volume } from '../../../src/model/volume.ts';
-import { recoveryGroupOf } from '../../../src/store/core/recovery-groups.ts';
+import { failoverGroupOf } from '../../../src/store/core/recovery-groups.ts';
 import { login, passphrase, target } from '../../kit/volumes/backup-world.ts';
 import { Shop } from './shop.ts';
 
@@ -11,7 +13,8 @@ export const [data, side] = ['shop/data', 'shop/side'] as const;
 export const recordOf = (shop: Shop, text: string): Volume => shop.volume(text) ?? expect.unreachable();
 
 export const groupOf = (shop: Shop, text: string = data): string[] =>
-  recoveryGroupOf(shop.state, recordOf(shop, text))
+  failoverGroupOf(shop.state, recordOf(shop, text))
+    .filter((other) => standbyCopyOf(other)?.at === standbyCopyOf(recordOf(shop, text))?.at)
     .map(({ name }) => name)
     .sort();
 

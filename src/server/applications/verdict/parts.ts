@@ -1,20 +1,15 @@
-/** The parts of an application that its failover verdict covers, as they run now or as a plan would leave them. */
+/** The parts of an application that its failover verdict covers. */
 
-import { withFailover } from '../../../api/failover/setting.ts';
 import type { Plan } from '../../../api/status/plan-shapes.ts';
 import { firstFew } from '../../../api/status/problem.ts';
 import type { Application } from '../../../model/application-record.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { CellId } from '../../../model/ids.ts';
-import { type RouteSpec, routeName } from '../../../model/route.ts';
+import { type RouteSpec } from '../../../model/route.ts';
 import { newVolume, type Volume } from '../../../model/volume.ts';
-import { newMirror } from '../../../model/volume-mirror.ts';
 import { volumeMounts, volumesOf, volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumeOf } from '../../../store/core/volumes.ts';
-import type { DatabasePlan } from '../../mirror/eligibility.ts';
-import { withVolumeFailover } from '../failover.ts';
-import type { Prepared } from '../prepare.ts';
 import { ownLrp } from '../records.ts';
 import { isStopped } from '../service-change.ts';
 
@@ -53,39 +48,6 @@ export function currentParts(state: ClusterState, application: Application): Par
   return { name, application, isRequested: usesFailover(state, application), services, volumes, routes };
 }
 
-/** @param databases by volume name: those whose protection the deployment sets or changes */
-export function plannedParts(
-  { state, application, target, services: changes }: Prepared,
-  played: Pick<Plan, 'moves' | 'stops'> | undefined,
-  databases: ReadonlyMap<string, Pick<DatabasePlan, 'kind'>>,
-): Parts {
-  const { name } = target;
-  const added = application
-    ? routesOf(state, application).filter((one) => !application.routes.includes(routeName(one)))
-    : [];
-  const routes = [...target.routes, ...added];
-  const own = changes.flatMap(({ action, next, before }) =>
-    action === 'remove' ? [] : (next ?? before ?? []),
-  );
-  const services = neededServices(state, own, routes).map((lrp) => ({
-    lrp,
-    hosts: hostsOf(state, lrp, played),
-  }));
-
-  const entries = withVolumeFailover(state, target).volumes;
-  const volumes = localVolumes(state, services).map(({ volume, entry }) => {
-    const setting = entries.find((one) => volume.domain === name && one.name === entry)?.failover;
-    const updated = setting === undefined ? volume : withFailover(volume, setting, 0);
-    const kind = volume.domain === name ? databases.get(entry)?.kind : undefined;
-    const next = kind ? { ...updated, mirror: kind === 'mirror' ? newMirror : undefined } : updated;
-    return { volume: next, isPlanned: next !== volume };
-  });
-
-  const isRequested =
-    Boolean(target.failover) || volumes.some(({ volume }) => volume.domain === name && volume.failover);
-  return { name, application, isRequested, services, volumes, routes };
-}
-
 /** Cheap enough to ask of every application, since it does not read their instances. */
 export function usesFailover(state: ClusterState, { name, services, hasFailover }: Application): boolean {
   const volumes = services.flatMap(({ guid }) =>
@@ -98,12 +60,12 @@ export const hasLocalVolumes = (state: ClusterState, lrp: DesiredLrp): boolean =
   volumesOf(lrp, { index: 0 }).some((id) => volumeOf(state, id)?.driver === undefined);
 
 /** Includes routes that were added with `skep route add`. */
-function routesOf({ edge }: ClusterState, { services }: Application): RouteSpec[] {
+export function routesOf({ edge }: ClusterState, { services }: Application): RouteSpec[] {
   const names = new Set(services.flatMap(({ guid }) => [...(edge.routesTo.get(guid) ?? [])]));
   return [...names].flatMap((name) => edge.routes.get(name)?.value ?? []);
 }
 
-function neededServices(
+export function neededServices(
   state: ClusterState,
   own: readonly DesiredLrp[],
   routes: readonly RouteSpec[],
@@ -118,7 +80,7 @@ function neededServices(
   return [...own, ...new Set(logins)].filter((lrp) => !isFinished(lrp) && (lrp.everyCell || !isStopped(lrp)));
 }
 
-function hostsOf(
+export function hostsOf(
   state: ClusterState,
   { guid }: DesiredLrp,
   played?: Pick<Plan, 'moves' | 'stops'>,
@@ -133,7 +95,7 @@ function hostsOf(
 }
 
 /** `entry` is the name in the Compose file. A volume that does not exist yet gets the host of its service. */
-function localVolumes(
+export function localVolumes(
   state: ClusterState,
   services: readonly ServicePart[],
 ): { volume: Volume; entry: string }[] {
