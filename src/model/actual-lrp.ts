@@ -270,11 +270,12 @@ export function start(lrp: ActualLrp, report: StartReport, now: Millis): ActualM
   if (!ownedBy(lrp, report) || (lrp.state !== 'CLAIMED' && lrp.state !== 'RUNNING')) {
     return refused('ActualLRPCannotBeStarted');
   }
+
   const crashCount = report.crashCount ?? lrp.crashCount;
   const restarted = lrp.state !== 'RUNNING' || crashCount !== lrp.crashCount;
   const { crashReason, crashCause } = report;
-  const told = crashReason === undefined ? lrp : withReason(lrp, crashReason, crashCause);
-  const { checkOutput: _old, imageData: _before, endedSidecars: _ended, ...rest } = told;
+  const updated = crashReason === undefined ? lrp : withReason(lrp, crashReason, crashCause);
+  const { checkOutput: _old, imageData: _before, endedSidecars: _ended, ...rest } = updated;
   const next: ActualLrp = {
     ...rest,
     state: 'RUNNING',
@@ -322,8 +323,8 @@ export function crash(
   const state = pauseMs === 0 ? 'UNCLAIMED' : 'CRASHED';
   const pause = policy === undefined || pauseMs === 0 ? {} : { pauseMs };
   const crashes = withCrash(lrp.crashes, key.cellId, now);
-  const told = withReason(withoutContainer(lrp), reason, cause);
-  return moved(told, { state, crashCount, crashes, ...pause, since: now }, now);
+  const updated = withReason(withoutContainer(lrp), reason, cause);
+  return moved(updated, { state, crashCount, crashes, ...pause, since: now }, now);
 }
 
 /** CLAIMED, RUNNING or CRASHED → UNCLAIMED: it needs a place again. */

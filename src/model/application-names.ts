@@ -13,7 +13,10 @@ export const serviceNamesOf = ({
   readonly lrp: {
     readonly sidecars?: readonly { readonly name: string; readonly after?: string | undefined }[] | undefined;
   };
-}): string[] => [name, ...(lrp.sidecars ?? []).flatMap((one) => (one.after === undefined ? [] : one.name))];
+}): string[] => [
+  name,
+  ...(lrp.sidecars ?? []).flatMap((sidecar) => (sidecar.after === undefined ? [] : sidecar.name)),
+];
 
 /** A name for a volume or a file out of a path: `./conf/my app` gives `conf-my-app`. */
 export function slugOf(path: string): string {

@@ -52,9 +52,9 @@ export const scheduleOwner = ({ guid, domain }: Service['lrp'], sidecar: string 
   sidecar === undefined ? guid : lrpNameOf(domain, sidecar);
 
 export const schedulesOf = ({ lrp, schedules = [] }: Service): { name: string; spec: ScheduleSpec }[] =>
-  schedules.map((one) => ({
-    name: scheduleNameOf(scheduleOwner(lrp, one.sidecar), one.name),
-    spec: specOf(lrp.guid, one),
+  schedules.map((schedule) => ({
+    name: scheduleNameOf(scheduleOwner(lrp, schedule.sidecar), schedule.name),
+    spec: specOf(lrp.guid, schedule),
   }));
 
 /** Undefined: a file cannot say all of it. */

@@ -155,7 +155,9 @@ export function inDependencyOrder<T extends Pick<ApplicationService, 'name' | 'd
   const waiting = new Map(services.map((service) => [service.name, service]));
   const ordered: T[] = [];
   for (;;) {
-    const next = [...waiting.values()].filter((one) => !one.dependsOn.some((on) => waiting.has(on.service)));
+    const next = [...waiting.values()].filter(
+      (service) => !service.dependsOn.some((on) => waiting.has(on.service)),
+    );
     if (next.length === 0) return ordered;
     for (const { name } of next) waiting.delete(name);
     ordered.push(...next);
@@ -170,7 +172,8 @@ export function withNeeded(
   const needed = new Set(names);
   // The loop also visits what it adds.
   for (const name of needed)
-    for (const { service } of services.find((one) => one.name === name)?.dependsOn ?? []) needed.add(service);
+    for (const { service } of services.find((service) => service.name === name)?.dependsOn ?? [])
+      needed.add(service);
   return services.filter(({ name }) => needed.has(name));
 }
 
@@ -189,25 +192,28 @@ export function specProblem(spec: ApplicationSpec): string | undefined {
 
 function* problemsOf({ name, services, volumes, routes, secrets }: ApplicationSpec): Generator<string, void> {
   const guids: string[] = services.map(({ lrp }) => lrp.guid);
-  const secretNames = secrets.map((one) => `${one.kind} ${one.name}`);
+  const secretNames = secrets.map((secret) => `${secret.kind} ${secret.name}`);
   yield* twice([
     ...guids.map((guid) => `service ${guid}`),
-    ...volumes.map((one) => `volume ${one.name}`),
-    ...routes.map((one) => `route ${routeName(one)}`),
+    ...volumes.map((volume) => `volume ${volume.name}`),
+    ...routes.map((route) => `route ${routeName(route)}`),
     ...secretNames,
     ...services.flatMap(({ lrp, schedules = [] }) =>
-      schedules.map((one) => `schedule ${scheduleNameOf(scheduleOwner(lrp, one.sidecar), one.name)}`),
+      schedules.map(
+        (schedule) => `schedule ${scheduleNameOf(scheduleOwner(lrp, schedule.sidecar), schedule.name)}`,
+      ),
     ),
   ]);
   for (const service of services) yield* serviceProblems(name, service, services, new Set(secretNames));
   const ordered = inDependencyOrder(services);
-  const circle = services.filter((one) => !ordered.includes(one)).map((one) => one.name);
+  const circle = services.filter((service) => !ordered.includes(service)).map((service) => service.name);
   if (circle.length > 0) yield `dependency cycle detected: ${circle.join(', ')}`;
   for (const route of routes) {
     const other = route.targets.find(({ guid }) => !guids.includes(guid));
     if (other)
       yield `route ${routeName(route)} points to ${other.guid}, which is not a service in application ${name}`;
   }
+
   for (const { kind, name: own, external, base64 } of secrets) {
     if (external && base64 !== undefined) yield `${kind} ${own} is external, so it cannot have a value`;
     if (!external && !own.startsWith(`${name}_`)) yield `the name of ${kind} ${own} must begin with ${name}_`;
@@ -233,13 +239,14 @@ function* serviceProblems(
   if (lrp.domain !== application) yield `the domain of service ${name} must be ${application}`;
   if (canary !== undefined && canary >= lrp.instances && !(lrp.everyCell || lrp.autoscale))
     yield `the canary count of service ${name} must be less than its number of instances, ${lrp.instances}`;
-  for (const one of schedules) {
-    const whole = scheduleNameOf(scheduleOwner(lrp, one.sidecar), one.name);
+  for (const schedule of schedules) {
+    const whole = scheduleNameOf(scheduleOwner(lrp, schedule.sidecar), schedule.name);
     if (!scheduleNameSchema.safeParse(whole).success) yield `the name of schedule ${whole} is too long`;
-    if (one.in === true && one.command === undefined) yield `schedule ${whole} needs a command`;
+    if (schedule.in === true && schedule.command === undefined) yield `schedule ${whole} needs a command`;
   }
+
   for (const { service, condition } of dependsOn) {
-    const other = services.find((one) => one.name === service);
+    const other = services.find((candidate) => candidate.name === service);
     if (other === undefined)
       yield `service ${name} depends on ${service}, which is not a service in application ${application}`;
     else if (condition === 'completed' && other.lrp.completes === undefined)

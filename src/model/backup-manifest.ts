@@ -149,7 +149,7 @@ const ownerTag = 'skep-owner';
 export const backupsIn = (snapshots: readonly Tagged[]): Tagged[] =>
   snapshots
     .filter(({ tags }) => tags.includes(clusterTag))
-    .map((one) => ({ ...one, at: Number(tagValue(one, 'at')) || one.at }))
+    .map((snapshot) => ({ ...snapshot, at: Number(tagValue(snapshot, 'at')) || snapshot.at }))
     .sort((a, b) => orderOf(b) - orderOf(a));
 
 /** Who may write to a target. A restored cluster has the id of the old one, so `id` is drawn for each owner. */
@@ -171,11 +171,11 @@ export const ownerTags = ({ id, clusterId, generation }: Owner): string[] => [
 export function ownerIn(snapshots: readonly Tagged[]): (Owner & { readonly since: number }) | undefined {
   return snapshots
     .filter(({ tags }) => tags.includes(ownerTag))
-    .map((one) => ({
-      id: tagValue(one, 'owner') ?? '',
-      clusterId: tagValue(one, 'cluster') ?? '',
-      generation: Number(tagValue(one, 'generation')) || 0,
-      since: one.at,
+    .map((snapshot) => ({
+      id: tagValue(snapshot, 'owner') ?? '',
+      clusterId: tagValue(snapshot, 'cluster') ?? '',
+      generation: Number(tagValue(snapshot, 'generation')) || 0,
+      since: snapshot.at,
     }))
     .sort((a, b) => b.generation - a.generation || (a.id < b.id ? -1 : 1))[0];
 }

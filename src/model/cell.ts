@@ -153,7 +153,7 @@ export function stepOn(
   cellId: CellId | undefined,
   instanceGuid: string | undefined,
 ): string | undefined {
-  return cellId && cells.get(cellId)?.value.steps?.find((one) => one.instanceGuid === instanceGuid)?.step;
+  return cellId && cells.get(cellId)?.value.steps?.find((entry) => entry.instanceGuid === instanceGuid)?.step;
 }
 
 /**

@@ -85,5 +85,5 @@ interface Checked {
 /** Whether any HTTP check sets a `Host` header or status codes, which older agents would ignore. */
 export const hasHttpOptions = ({ checks, readinessChecks, sidecars }: Checked = {}): boolean =>
   [...(checks ?? []), ...(readinessChecks ?? [])].some(
-    (one) => one.kind === 'http' && (one.host ?? one.statuses),
+    (check) => check.kind === 'http' && (check.host ?? check.statuses),
   ) || (sidecars ?? []).some(hasHttpOptions);

@@ -78,7 +78,7 @@ export interface AsksRights {
 /** The rights beyond the default that an LRP or a task asks for, with its sidecars. */
 export function rightsOf(work: AsksRights): ContainerRight[] {
   const { sidecars = [], networkMode } = work;
-  const all = [work, ...sidecars.map((one) => ({ ...one, networkMode }))].flatMap(ownRightsOf);
+  const all = [work, ...sidecars.map((sidecar) => ({ ...sidecar, networkMode }))].flatMap(ownRightsOf);
   return [...new Map(all.map((right) => [JSON.stringify(right), right])).values()];
 }
 
@@ -118,7 +118,8 @@ function ownRightsOf({
 
 const isListed = (name: string, list: readonly string[] = []): boolean =>
   list.some(
-    (one) => one === name || one === 'ALL' || (one.endsWith('*') && name.startsWith(one.slice(0, -1))),
+    (entry) =>
+      entry === name || entry === 'ALL' || (entry.endsWith('*') && name.startsWith(entry.slice(0, -1))),
   );
 
 export function isAllowed({ setting, name, isDockers }: ContainerRight, allowed: Allowed): boolean {

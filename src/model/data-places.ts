@@ -76,9 +76,9 @@ function mountPaths(user: DataUser, sidecar: string | undefined): string[] {
 function dataFinder(user: DataUser) {
   const places = dataPlaces(user);
   return (sidecar: string | undefined, path: string): DataPlace | undefined => {
-    const above = mountPaths(user, sidecar).filter((one) => isWithin(path, one));
+    const above = mountPaths(user, sidecar).filter((mountPath) => isWithin(path, mountPath));
     const [nearest] = above.sort((a, b) => b.length - a.length);
-    const place = places.find((one) => one.sidecar === sidecar && one.path === nearest);
+    const place = places.find((place) => place.sidecar === sidecar && place.path === nearest);
     return place && { ...place, path, source: place.source + path.slice(place.path.length) };
   };
 }

@@ -16,7 +16,10 @@ export const noDevices: DeviceCounts = new Map();
 /** What an instance with its sidecars or a task takes. */
 export function devicesOf({ gpus, devices, sidecars }: AsksDevices = {}): DeviceCounts {
   if (sidecars !== undefined)
-    return sidecars.reduce((sum, one) => addDevices(sum, devicesOf(one)), devicesOf({ gpus, devices }));
+    return sidecars.reduce(
+      (sum, sidecar) => addDevices(sum, devicesOf(sidecar)),
+      devicesOf({ gpus, devices }),
+    );
   if (gpus === undefined && devices === undefined) return noDevices;
   const counts = new Map<string, number>(gpus === undefined ? [] : [[gpu, gpus]]);
   for (const name of devices ?? []) counts.set(name, (counts.get(name) ?? 0) + 1);

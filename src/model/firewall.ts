@@ -33,6 +33,7 @@ export function firewallRules({ ports, peers, mesh, routePorts }: FirewallNeeds)
   const inside = (from: string): FirewallRule[] => own.map((range) => rule('tcp', range, from));
   const routes = routePorts.map((port) => rule('tcp', port, anywhere));
   if (mesh === undefined) return [...known(peers).flatMap(inside), ...routes];
+
   const outside = sourcesOf(peers, mesh.endpoint).flatMap((from) => [
     rule('udp', ports.mesh, from),
     rule('tcp', ports.api, from),
@@ -46,7 +47,7 @@ const rule = (protocol: FirewallRule['protocol'], ports: string | number, from: 
   from,
 });
 
-const known = (peers: FirewallNeeds['peers']): string[] => [...new Set(peers.flatMap((one) => one ?? []))];
+const known = (peers: FirewallNeeds['peers']): string[] => [...new Set(peers.flatMap((peer) => peer ?? []))];
 
 /**
  * Who dials an endpoint. A host behind NAT comes from an address that nobody knows, and that may change. So does one

@@ -14,6 +14,7 @@ export function paceOf(own: Healthcheck, image: Healthcheck = {}) {
     periodMs: own.startPeriodMs ?? image.startPeriodMs ?? 0,
     intervalMs: own.startIntervalMs ?? image.startIntervalMs ?? 5_000,
   };
+
   // One check may begin in the start period, and one pause.
   const periodMs = start.periodMs === 0 ? 0 : start.periodMs + start.intervalMs + timeoutMs;
   /** The latest moment after its start at which Docker calls a container unhealthy that never passes. */

@@ -67,6 +67,7 @@ export function hostMountRefusal(
     const text = `does not allow ${what}: it grants root access to the host`;
     return { text, hint: 'set cell.allowDockerSocket to true' };
   }
+
   const isIn = (list: readonly string[]) => list.some((folder) => isWithin(source, folder));
   if (allowed.sockets.includes(source) || isIn(allowed.writable)) return undefined;
   if (!isIn(allowed.readOnly)) {

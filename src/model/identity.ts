@@ -50,12 +50,14 @@ const rightsOfRole: Readonly<Record<Role, readonly Right[]>> = {
 export const limitedRoles = { viewer: 'observer', operator: 'deployer' } as const;
 
 /** Whether any of the roles has the right for the things of its application. */
-export const mayDoInApplication = (held: readonly Role[], right: Right): boolean =>
-  (['viewer', 'operator'] as const).some((role) => held.includes(limitedRoles[role]) && mayDo([role], right));
+export const mayDoInApplication = (roles: readonly Role[], right: Right): boolean =>
+  (['viewer', 'operator'] as const).some(
+    (role) => roles.includes(limitedRoles[role]) && mayDo([role], right),
+  );
 
 /** Whether any of the roles has the right. */
-export function mayDo(held: readonly Role[], right: Right): boolean {
-  return right === 'none' || held.some((role) => rightsOfRole[role].includes(right));
+export function mayDo(roles: readonly Role[], right: Right): boolean {
+  return right === 'none' || roles.some((role) => rightsOfRole[role].includes(right));
 }
 
 /** The roles that have the right, for the text of a refusal. */
@@ -94,6 +96,7 @@ function parseIdentityUri(uri: string): Identity | undefined {
       uri,
     );
   if (match === null) return undefined;
+
   const [, clusterId = '', rolesText = '', name = '', application] = match;
   const roles: Role[] = [];
   for (const word of rolesText.split('+')) {
@@ -101,6 +104,7 @@ function parseIdentityUri(uri: string): Identity | undefined {
     if (!role.success) return undefined;
     roles.push(role.data);
   }
+
   const isLimited = roles.includes('deployer') || roles.includes('observer');
   if (isLimited ? application === undefined || roles.length > 1 : application !== undefined) return undefined;
   if (!cellIdSchema.safeParse(name).success) return undefined;

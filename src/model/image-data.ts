@@ -67,7 +67,7 @@ export function volumeAbove({ mounts = [], tmpfs = [] }: Mounted, folder: string
   const [nearest] = [...mounts, ...tmpfs]
     .filter(({ path }) => isWithin(folder, plainDirectory(path)))
     .sort((a, b) => b.path.length - a.path.length);
-  const mount = mounts.find((one) => one === nearest);
+  const mount = mounts.find((mount) => mount === nearest);
   return mount?.kind === 'volume' && mount.path !== folder ? mount : undefined;
 }
 

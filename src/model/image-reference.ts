@@ -27,6 +27,7 @@ function faultOf(image: string): string | undefined {
   const { name, tag, digest } = splitImage(image);
   if (name === '') return 'has no name';
   if (name.length > nameMaxChars) return `has a name longer than ${nameMaxChars} characters`;
+
   const parts = name.split('/');
   if (parts.includes('')) return 'has an extra "/"';
   const [first = ''] = parts;
@@ -35,6 +36,7 @@ function faultOf(image: string): string | undefined {
       return `has an invalid registry "${first}" (expected a hostname or IPv4 address)`;
     parts.shift();
   }
+
   const wrong = parts.find((each) => !part.test(each));
   if (wrong !== undefined) {
     const isUpper = part.test(wrong.toLowerCase());

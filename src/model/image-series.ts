@@ -70,7 +70,7 @@ export function latestTag(tag: string, tags: readonly string[]): string | undefi
   const all = versionsOf(tags);
   const own = `${versionOf(tag)?.numbers.join('.')}.`;
   if (all.some(({ numbers }) => numbers.join('.').startsWith(own))) return undefined;
-  return all.filter((one) => isLaterTag(one.tag, tag)).sort(newestFirst)[0]?.tag;
+  return all.filter((version) => isLaterTag(version.tag, tag)).sort(newestFirst)[0]?.tag;
 }
 
 /**
@@ -82,8 +82,9 @@ export function highestTag(tag: string, tags: readonly string[]): string | undef
   if (own === undefined) return undefined;
   const higher = versionsOf(tags)
     .filter(
-      (one) =>
-        one.numbers.length === own.numbers.length && newestFirst({ ...one, build: own.build }, own) < 0,
+      (version) =>
+        version.numbers.length === own.numbers.length &&
+        newestFirst({ ...version, build: own.build }, own) < 0,
     )
     .sort(newestFirst);
   const best = higher.find(({ variant }) => variant === own.variant) ?? higher[0];
@@ -94,10 +95,10 @@ export const highestFirst = 10;
 
 /** The version tags that may name the same image as a tag such as `latest` or `alpine`, the likeliest first. */
 export function likelyVersions(tag: string, tags: readonly string[]): string[] {
-  const all = versionsOf(tags).filter((one) => majorOf(one.tag) !== undefined);
+  const all = versionsOf(tags).filter((version) => majorOf(version.tag) !== undefined);
   const named = all.filter(({ variant }) => variant === `-${tag}`);
   const fitting = named.length > 0 ? named : all.filter(({ variant }) => variant === '');
-  const sorted = fitting.sort(newestFirst).map((one) => one.tag);
+  const sorted = fitting.sort(newestFirst).map((version) => version.tag);
   // Tags of an earlier numbering may be higher than today's, so the highest of each major version comes early.
   const heads = [...Map.groupBy(sorted, majorOf).values()].flatMap(([head]) => head ?? []);
   return [...new Set([...sorted.slice(0, highestFirst), ...heads, ...sorted])];

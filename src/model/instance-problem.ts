@@ -40,6 +40,7 @@ export function instanceProblemOf({
     if (suspect !== undefined) return 'lost';
     return evacuating === undefined ? undefined : 'moving';
   }
+
   const { state, retire, placementError, crashCount } = ordinary;
   if (retire !== undefined) return retire.overdueAt === undefined ? undefined : 'stuck';
   if (state === 'RUNNING') return ordinary.routable ? (crashCount > 0 ? 'recovered' : undefined) : 'unready';

@@ -43,7 +43,7 @@ export const writtenPlaces = (lrp: DesiredLrp, idOf: IdOf): WrittenPlace[] =>
   dataPlaces(lrp)
     .filter(({ isWritten }) => isWritten)
     .map(({ sidecar, path, source }) => {
-      const mount = containerOf(lrp, sidecar).mounts?.find((one) => one.path === path);
+      const mount = containerOf(lrp, sidecar).mounts?.find((mount) => mount.path === path);
       const image = imageToRun(lrp.sidecars?.find(({ name }) => name === sidecar) ?? lrp);
       const volume = mount?.kind === 'volume' ? mount.volume : undefined;
       const volumeId = volume && idOf({ domain: lrp.domain, name: volume });

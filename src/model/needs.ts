@@ -29,6 +29,7 @@ export function needsOf(work: DesiredLrp | Task): Needs | undefined {
   if ((asked ?? option) === undefined && !work.privileged && !limitsEgress && !hasSidecars && !runsSteps)
     return undefined;
   if (known.has(work)) return known.get(work);
+
   const [rights, devices] = [rightsOf(work), devicesOf(work)];
   const words = [
     ...rights.map((right) => `${rightText(right)}${right.isDockers ? " (Docker's default)" : ''}`),

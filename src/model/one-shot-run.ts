@@ -35,7 +35,7 @@ export type RunOrder = Readonly<z.infer<typeof runOrderSchema>>;
 export function withRun(runs: readonly Run[], run: Run): Run[] {
   const isSame = ({ guid, index, hash }: Run) =>
     guid === run.guid && index === run.index && hash === run.hash;
-  const all = [...runs.filter((one) => !isSame(one)), run];
+  const all = [...runs.filter((run) => !isSame(run)), run];
   const surplus = all.filter(({ guid }) => guid === run.guid).slice(0, -runsPerLrpMax);
-  return all.filter((one) => !surplus.includes(one)).slice(-runsMax);
+  return all.filter((run) => !surplus.includes(run)).slice(-runsMax);
 }

@@ -23,11 +23,13 @@ export function endingOf(
   // The main container was stopped in the middle of its work.
   if (cause.sidecar !== undefined)
     return completes === 'must' && restart === undefined ? 'failed' : undefined;
+
   const isClean = cause.code === 'exited' && cause.status === 0;
   // A server also exits with status 0 when its host or its engine shuts down.
   if (completes === 'may' && isClean) return cause.isUnseen === true ? undefined : 'completed';
   if (isClean) return 'completed';
   if (completes === 'may' && (noRestart !== true || isStoppedFromOutside(cause))) return undefined;
+
   // The policy of a job repeats what failed by itself, but not what its host or somebody else has cut short.
   const isCutShort = cause.isUnseen === true || cause.code === 'vanished';
   if (completes === 'must' && restart !== undefined && !isCutShort) return undefined;

@@ -26,7 +26,7 @@ export function tcpMappingOf<T extends Mapping>(mappings: readonly T[], port: nu
 
 /** The port on which instances of `definition` receive the traffic for `port`. */
 export const aliasTarget = (aliases: readonly PortAlias[], definition: number, port: number): number =>
-  aliases.find((one) => one.definition === definition && one.port === port)?.target ?? port;
+  aliases.find((alias) => alias.definition === definition && alias.port === port)?.target ?? port;
 
 /** Published ports are not part of a definition, so a rollback must point them back at the old container ports. */
 export function withPublishedPortsOf<T extends { readonly service?: ServiceSettings | undefined }>(
@@ -35,9 +35,11 @@ export function withPublishedPortsOf<T extends { readonly service?: ServiceSetti
   aliases: readonly PortAlias[] | undefined,
 ): T {
   if (aliases === undefined || lrp.service?.publish === undefined) return lrp;
-  const publish = lrp.service.publish.map((one) => {
-    const target = aliasTarget(aliases, definition, one.containerPort);
-    return one.protocol === 'tcp' && target !== imagePort ? { ...one, containerPort: target } : one;
+  const publish = lrp.service.publish.map((published) => {
+    const target = aliasTarget(aliases, definition, published.containerPort);
+    return published.protocol === 'tcp' && target !== imagePort
+      ? { ...published, containerPort: target }
+      : published;
   });
   return { ...lrp, service: { ...lrp.service, publish } };
 }

@@ -76,8 +76,8 @@ export function fullyConnected<T extends LinkedServer>(servers: readonly T[]): r
     const to = servers.find(({ server }) => from.unreachablePeers?.includes(server));
     if (to === undefined) continue;
 
-    const withoutTo = fullyConnected(servers.filter((one) => one !== to));
-    const withoutFrom = fullyConnected(servers.filter((one) => one !== from));
+    const withoutTo = fullyConnected(servers.filter((server) => server !== to));
+    const withoutFrom = fullyConnected(servers.filter((server) => server !== from));
     return withoutFrom.length > withoutTo.length ? withoutFrom : withoutTo;
   }
   return servers;

@@ -105,8 +105,10 @@ export const keptMsOf = ({ purpose, keepMs = 0 }: Rehearsal): number =>
 export function withResult(rehearsal: Rehearsal, result: RehearsalResult, mayKeep = true): Rehearsal {
   const hasStarted = rehearsal.phase === 'starting' || rehearsal.phase === 'watching';
   const isKept = mayKeep && hasStarted && keptMsOf(rehearsal) > 0;
-  const services = rehearsal.services.map((one) =>
-    one.state === 'waiting' || one.state === 'going' ? { ...one, state: 'skipped' as const } : one,
+  const services = rehearsal.services.map((service) =>
+    service.state === 'waiting' || service.state === 'going'
+      ? { ...service, state: 'skipped' as const }
+      : service,
   );
   const phase = isKept ? 'kept' : 'removing';
   return { ...rehearsal, services, result: rehearsal.result ?? result, phase, since: result.at };

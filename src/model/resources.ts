@@ -46,7 +46,7 @@ export interface Limited {
 
 /** The memory that an instance or a task takes from its cell: for each container its limit, or else its reservation. */
 export const reservedMb = ({ memoryMb, memoryReservationMb = 0, sidecars }: Limited): number =>
-  (memoryMb || memoryReservationMb) + (sidecars?.reduce((sum, one) => sum + reservedMb(one), 0) ?? 0);
+  (memoryMb || memoryReservationMb) + (sidecars?.reduce((sum, sidecar) => sum + reservedMb(sidecar), 0) ?? 0);
 
 export const reservedDiskMb = ({ diskMb, sidecars }: Limited): number =>
-  diskMb + (sidecars?.reduce((sum, one) => sum + one.diskMb, 0) ?? 0);
+  diskMb + (sidecars?.reduce((sum, sidecar) => sum + sidecar.diskMb, 0) ?? 0);

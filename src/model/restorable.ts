@@ -72,9 +72,9 @@ export function restorableFrom(manifest: Manifest, contents: TargetContents, unt
   );
 
   const missing = [
-    ...volumes.flatMap((one) =>
-      'lack' in one
-        ? { part: partOfEntry(one.entry), text: `volume ${volumeText(one.entry)}: ${one.lack}` }
+    ...volumes.flatMap((entry) =>
+      'lack' in entry
+        ? { part: partOfEntry(entry.entry), text: `volume ${volumeText(entry.entry)}: ${entry.lack}` }
         : [],
     ),
     ...manifest.images
@@ -96,10 +96,10 @@ export const restoredTogether = (
   entry: ManifestVolume,
 ): ManifestVolume[] =>
   volumes.filter(
-    (one) =>
-      one === entry ||
-      (one.domain === entry.domain && entry.mountedWith.includes(one.name)) ||
-      (one.backup.group !== undefined && one.backup.group === entry.backup.group),
+    (candidate) =>
+      candidate === entry ||
+      (candidate.domain === entry.domain && entry.mountedWith.includes(candidate.name)) ||
+      (candidate.backup.group !== undefined && candidate.backup.group === entry.backup.group),
   );
 
 /** Volumes that are restored together get the newest backups that they all made in one pause. */
@@ -124,8 +124,9 @@ function chooseBackup(
     if (id === lead.backup.id) return members.map(namedOf);
     return members.map((member) =>
       backupsOf(member).find(
-        (one) =>
-          one.at <= until && (member === lead ? one.id === id : group !== undefined && one.group === group),
+        (backup) =>
+          backup.at <= until &&
+          (member === lead ? backup.id === id : group !== undefined && backup.group === group),
       ),
     );
   });

@@ -21,12 +21,14 @@ export function groupsOf(expression: string): number | string {
   const rest = text.slice(pieces.join('').length);
   if (rest !== '')
     return `has unsupported syntax at "${rest.slice(0, 12)}". Use literal characters, [sets], (groups), |, ^, $, and the quantifiers *, +, ? and {1,3}`;
+
   try {
     new RegExp(text);
   } catch (error) {
     return `is not a valid regular expression: ${String(error).split(': ').at(-1)?.toLowerCase()}`;
   }
-  const groups = pieces.filter((one) => one === '(').length;
+
+  const groups = pieces.filter((piece) => piece === '(').length;
   return groups > mostGroups
     ? `has more than ${mostGroups} capture groups. Use non-capturing groups, (?:…), where the replacement does not refer to them`
     : groups;
@@ -65,7 +67,7 @@ export const rewriteSchema = z
       context.addIssue({ code: 'custom', path: [key], message });
     const groups = groupsOf(from.slice(0, 256));
     if (typeof groups === 'string') return refuse('from', groups);
-    const missing = to.match(/\$\d/g)?.find((one) => Number(one[1]) > groups);
+    const missing = to.match(/\$\d/g)?.find((reference) => Number(reference[1]) > groups);
     if (missing !== undefined)
       refuse('to', `refers to ${missing}, but the regular expression has no such capture group`);
   });

@@ -190,10 +190,10 @@ export function servingRoute<T extends Place>(
   { host = '', path, listen }: Place,
 ): T | undefined {
   const hosts = [host, host.replace(/^[^.]+/, '*'), anyHost, ''];
-  return hosts.flatMap((one) =>
+  return hosts.flatMap((host) =>
     all
       .filter(
-        (route) => (route.host ?? '') === one && route.listen === listen && coversPath(route.path, path),
+        (route) => (route.host ?? '') === host && route.listen === listen && coversPath(route.path, path),
       )
       .sort((a, b) => pathKey(b.path).length - pathKey(a.path).length),
   )[0];

@@ -44,10 +44,10 @@ const inOneOrder: { readonly [Name in keyof Defined]?: (defined: Defined) => unk
   innerNetworks: ({ innerNetworks }) => plain(innerNetworks),
   dockerDefaults: ({ dockerDefaults: own }) => own && { ...own, unsetEnv: plain(own.unsetEnv) },
   sidecars: ({ sidecars }) =>
-    sidecars?.map((one) => {
+    sidecars?.map((sidecar) => {
       // A sidecar has the fields of a definition under the same names.
-      const own = one as unknown as Defined;
-      const fields = Object.entries(one) as [keyof Defined, unknown][];
+      const own = sidecar as unknown as Defined;
+      const fields = Object.entries(sidecar) as [keyof Defined, unknown][];
       return Object.fromEntries(fields.map(([name, value]) => [name, inOneOrder[name]?.(own) ?? value]));
     }),
   placement: ({ placement }) =>
@@ -60,7 +60,8 @@ const inOneOrder: { readonly [Name in keyof Defined]?: (defined: Defined) => unk
 const ofComposeFiles: typeof inOneOrder = {
   ports: ({ ports }) => plain(ports),
   fixedPorts: ({ fixedPorts }) => plain(fixedPorts),
-  networks: ({ networks }) => plain(networks?.map((one) => ({ ...one, aliases: plain(one.aliases) }))),
+  networks: ({ networks }) =>
+    plain(networks?.map((network) => ({ ...network, aliases: plain(network.aliases) }))),
 };
 
 export function meansTheSame(name: keyof Defined, before: Defined, after: Defined): boolean {

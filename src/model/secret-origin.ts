@@ -12,6 +12,6 @@ export function personalVersion(versions: readonly SecretVersion[]): SecretVersi
     const source = versions.find(({ number }) => number === from);
     return by === gitActor || (source !== undefined && isOfCommit(source));
   };
-  const last = versions.find((one) => one.origin !== undefined || !isOfCommit(one));
+  const last = versions.find((version) => version.origin !== undefined || !isOfCommit(version));
   return last?.origin === 'commit' ? undefined : last;
 }

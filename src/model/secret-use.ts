@@ -29,11 +29,13 @@ export const hasSecrets = ({ secrets, files, sidecars }: SecretUser): boolean =>
 export const usesOf = ({ secrets = [], files = [], sidecars = [] }: SecretUser): KnownUse[] => [
   ...secrets.map((use) => ({ ...use, kind: 'secret' as const })),
   ...files.map((use) => ({ ...use, kind: 'file' as const })),
-  ...sidecars.flatMap((one) => usesOf(one).map((use) => ({ ...use, sidecar: one.name }))),
+  ...sidecars.flatMap((sidecar) => usesOf(sidecar).map((use) => ({ ...use, sidecar: sidecar.name }))),
 ];
 
 export const usesOfOne = (user: SecretUser, { kind, name }: SecretId): SecretUse[] =>
-  containersOf<SecretUser>(user).flatMap((one) => one[`${kind}s`]?.filter((use) => use.name === name) ?? []);
+  containersOf<SecretUser>(user).flatMap(
+    (container) => container[`${kind}s`]?.filter((use) => use.name === name) ?? [],
+  );
 
 /** `secret db-password`. */
 export const secretText = ({ kind, name }: SecretId): string => `${kind} ${name}`;
@@ -72,7 +74,7 @@ export function mapUses<T extends SecretUser>(
     ...work,
     ...(secrets && { secrets: secrets.map((use) => change(use, 'secret')) }),
     ...(files && { files: files.map((use) => change(use, 'file')) }),
-    ...(sidecars && { sidecars: sidecars.map((one) => mapUses(one, change)) }),
+    ...(sidecars && { sidecars: sidecars.map((sidecar) => mapUses(sidecar, change)) }),
   };
 }
 

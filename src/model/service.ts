@@ -202,7 +202,9 @@ interface Declared {
 /** The TCP ports that answer at the address of the service, without those that only the image names. */
 export function tcpPortsOf({ ports = [], fixedPorts = [], expose = [], service }: Declared): number[] {
   const isTcp = ({ protocol }: { readonly protocol?: Protocol | undefined }): boolean => protocol !== 'udp';
-  const behind = [...fixedPorts, ...(service?.publish ?? [])].filter(isTcp).map((one) => one.containerPort);
+  const behind = [...fixedPorts, ...(service?.publish ?? [])]
+    .filter(isTcp)
+    .map((published) => published.containerPort);
   return [...new Set([...ports, ...behind, ...expose.filter(isTcp).map(({ port }) => port)])];
 }
 

@@ -72,7 +72,7 @@ export const allLeaves = ({ setup, main }: WithSteps): Leaf[] => [...leavesOf(se
 export function mapLeaves(step: Step, change: (leaf: Leaf) => Leaf): Step {
   if (isLeaf(step)) return change(step);
   if ('action' in step) return { ...step, action: mapLeaves(step.action, change) };
-  return { ...step, actions: step.actions.map((one) => mapLeaves(one, change)) };
+  return { ...step, actions: step.actions.map((step) => mapLeaves(step, change)) };
 }
 
 /** `files.example:8443`. All else of a URL may be a secret, and so may a host that is hard to tell from a login. */
@@ -134,7 +134,7 @@ export function mergedSetup(
   removed: readonly string[] = [],
 ): Step | undefined {
   if (!isPlainSetup(before) || !isPlainSetup(given)) return given;
-  const ofKind = (tree: Step | undefined, kind: string) => stepsOf(tree).filter((one) => one.kind === kind);
+  const ofKind = (tree: Step | undefined, kind: string) => stepsOf(tree).filter((step) => step.kind === kind);
   return inOrder(
     ['download', 'run'].flatMap((kind) =>
       ofKind(removed.includes(kind) || ofKind(given, kind).length > 0 ? given : before, kind),

@@ -124,8 +124,8 @@ function excessOf(value: unknown): string | undefined {
     if (count > stepLimits.steps)
       return `must have at most ${stepLimits.steps} steps: move longer sequences into a script`;
     if (depth > stepLimits.depth) return `may be nested at most ${stepLimits.depth} levels deep`;
-    level = level.flatMap((one) => {
-      const { action = [], actions = [] } = Object(one) as Record<string, unknown>;
+    level = level.flatMap((step) => {
+      const { action = [], actions = [] } = Object(step) as Record<string, unknown>;
       return [action, actions].flat();
     });
   }
@@ -152,9 +152,11 @@ const checked = z.unknown().transform((value, context): Step => {
   };
   const excess = excessOf(value);
   if (excess !== undefined) return refuse(excess);
+
   const { data, error } = stepTreeSchema.safeParse(value, { error: phrase });
   for (const issue of error?.issues ?? []) refuse(issue.message, issue.path);
   if (data === undefined) return z.NEVER;
+
   return JSON.stringify(data).length > stepLimits.bytes
     ? refuse(`must be at most ${stepLimits.bytes} characters when encoded as JSON`)
     : data;

@@ -69,6 +69,7 @@ export function taskOfService(lrp: DesiredLrp, place: LikePlace): UnnamedTask {
   const limits = { memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged };
   const { tty: _tty, ...options } = optionsOf(lrp);
   const service = networkRulesOf(lrp);
+
   return {
     domain,
     ...program,
@@ -128,9 +129,9 @@ function placementAt(
 }
 
 /** Entries with the same key replace those of the service, and the others are added. */
-function merged<T>(own: readonly T[] | undefined, given: readonly T[], keyOf: (one: T) => unknown): T[] {
+function merged<T>(own: readonly T[] | undefined, given: readonly T[], keyOf: (item: T) => unknown): T[] {
   const keys = new Set(given.map(keyOf));
-  return [...(own ?? []).filter((one) => !keys.has(keyOf(one))), ...given];
+  return [...(own ?? []).filter((item) => !keys.has(keyOf(item))), ...given];
 }
 
 const keyOfEntry = (entry: unknown): unknown => {
@@ -160,6 +161,7 @@ export function changedTask(task: UnnamedTask, change: LikeChange): UnnamedTask 
     given === null ? [] : [...own.filter((use) => !taken.has(placeOf({ ...use, kind }))), ...(given ?? [])];
   const env = task.env.filter(({ name }) => !taken.has(`$${name}`));
   const main = args.length > 0 || entrypoint !== undefined ? undefined : task.main;
+
   return {
     ...overlay({ ...task, env, main }, rest),
     ...(rest.setup && { setup: mergedSetup(task.setup, rest.setup) }),

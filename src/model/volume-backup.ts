@@ -10,7 +10,7 @@ const count = z.number().int().min(0).max(10_000).optional();
 /** Number of recent, hourly, daily, weekly, monthly and yearly backups to keep. */
 export const retentionSchema = z
   .strictObject({ last: count, hourly: count, daily: count, weekly: count, monthly: count, yearly: count })
-  .refine((keep) => Object.values(keep).some((one) => (one ?? 0) > 0), 'must keep at least one backup');
+  .refine((keep) => Object.values(keep).some((count) => (count ?? 0) > 0), 'must keep at least one backup');
 export type Retention = Readonly<z.infer<typeof retentionSchema>>;
 
 export const backupDefaults = {

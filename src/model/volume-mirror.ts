@@ -119,8 +119,8 @@ export const withoutFollowers = ({ term, mayFallBack, database, container }: Mir
 });
 
 export function asUnpaired(mirror: Mirror, now: number): Mirror {
-  const followers = mirror.followers.map((one) =>
-    one.id === mirror.pairedWith ? { ...one, syncedUntil: now } : one,
+  const followers = mirror.followers.map((follower) =>
+    follower.id === mirror.pairedWith ? { ...follower, syncedUntil: now } : follower,
   );
   return { ...mirror, followers, pairedWith: undefined, lagMb: undefined };
 }
@@ -146,7 +146,7 @@ export const withoutFollower = (mirror: Mirror, id: string): Mirror => ({
   ...mirror,
   ...(mirror.pairedWith === id && { pairedWith: undefined, lagMb: undefined }),
   term: mirror.term + 1,
-  followers: mirror.followers.filter((one) => one.id !== id),
+  followers: mirror.followers.filter((follower) => follower.id !== id),
   retired: mirror.retired?.id === id ? undefined : mirror.retired,
 });
 

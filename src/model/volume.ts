@@ -294,7 +294,7 @@ export const unfinishedCopies = ({
 }: Volume): Pick<DataSet, 'id' | 'cellId'>[] => [
   ...spares,
   ...(mirror?.followers ?? []),
-  ...[mirror?.retired, fallback?.retired].filter((one) => one !== undefined),
+  ...[mirror?.retired, fallback?.retired].filter((follower) => follower !== undefined),
 ];
 
 /** The host that is being kept ready to run the volume's services. */

@@ -60,6 +60,7 @@ export class DecisionTrace implements BrainObserver {
       const omitted = this.#omitted === 0 ? {} : { omitted: this.#omitted };
       this.#write(stamp, { kind: 'pass', outcome, sweep, durationMs, ...size, ...omitted });
     }
+
     this.#lines = [];
     this.#omitted = 0;
     this.#refused = 0;

@@ -160,12 +160,15 @@ export class Placer {
     this.#heedSettings(state);
     // The free room matters only when something needs a place.
     if (this.#waiting.size === 0) return;
+
     const joinable = this.#heard && this.#someFollow();
     this.#heard = false;
     await this.#readCells(state);
+
     const grew = this.#usage.takeGrown();
     const worthIt = grew || joinable || this.#newWork || sweep;
     if (!worthIt) return;
+
     this.#newWork = false;
     const { now } = this.#moment();
     const counts = sweep && now - this.#countedAt >= defaults.convergeSweepMs / 2;
@@ -331,6 +334,7 @@ export class Placer {
         if (waiting.work.storage !== undefined) this.#keepListed(waiting.work);
       }
     }
+
     this.#placedCount += committed.length;
     this.#placedNow += committed.length;
     const placements = committed.map(({ placement }) => placement);

@@ -123,10 +123,12 @@ class Keeper {
     const planned = planQuorum({ members, hosts, record, settings, mesh: this.#options.links?.(state), now });
     const { change } = planned;
     if (change === undefined) return void (await this.#keep(before, planned, now));
+
     const failure = this.#failedStep?.changeAt === change.at ? this.#failedStep.why : undefined;
     const move = nextMove({ change, members, hosts, now, failure });
     const kept = await this.#keep(before, withReason(planned, move, failure), now);
     if (kept === undefined) return;
+
     try {
       await this.#make(move, change, kept, now);
       this.#failedStep = undefined;
@@ -144,6 +146,7 @@ class Keeper {
     const listed = await members.list({ signal, maxAgeMs });
     const answered = await statuses({ signal, maxAgeMs });
     const leaders = new Set([...answered.values()].map(({ leaderId }) => leaderId));
+
     return listed.map((member) => {
       const { id, learner } = member;
       const isReachable = answered.has(id);
@@ -232,6 +235,7 @@ class Keeper {
     const { orders, log } = this.#options;
     if (now < this.#orderAt) return;
     this.#orderAt = now + orderAgainMs;
+
     const { server, by } = change;
     try {
       await orders.serve(server, { signal: this.#term.signal, by });

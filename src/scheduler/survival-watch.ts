@@ -81,6 +81,7 @@ class Watch {
     const { replica, clock, signal } = this.#options;
     if (!this.#isOld || replica.staleReason === undefined) return;
     this.#isOld = false;
+
     const { state } = replica;
     try {
       this.answer = await this.#work(state);

@@ -150,13 +150,14 @@ export class TermWriter {
       await bbs.deleteRange(eventPrefix, eventPrefix + oldest, { fence, signal });
     if (size < defaults.eventsCrowded || this.#searched === `${size} ${oldest}`) return;
     if (hasOlderHost(state, capabilities.droppedEvents)) return;
+
     this.#searched = `${size} ${oldest}`;
     const thinnings = thinEvents(state.events, clock.now());
     await this.commit(thinnings, ({ note }) => ({
       compare: [],
       puts: [{ key: eventKey(note.at, randomName(rng)), value: encode('event', note) }],
     }));
-    const dropped = thinnings.flatMap((one) => one.dropped);
+    const dropped = thinnings.flatMap((thinning) => thinning.dropped);
     await this.commit(dropped, (id) => ({ compare: [], puts: [], deletes: [eventPrefix + id] }));
   }
 

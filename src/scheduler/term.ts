@@ -122,6 +122,7 @@ export class Term {
       traced: (line) => withRequest(replica.state, options.log, line),
       signal,
     });
+
     const caughtUp = (revision: number): Promise<void> => this.#caughtUp(revision);
     const unheard = async (): Promise<ReadonlySet<CellId>> =>
       (await ear?.unheard(replica.state.cells.keys(), { signal })) ?? new Set();
@@ -174,6 +175,7 @@ export class Term {
     this.#isUnsure = true;
     this.#looked = noLook;
     await this.#caughtUp();
+
     const { state } = this.#options.replica;
     if (this.#knownCells === undefined) {
       await this.#untilCellsAreBack(state, this.#options.servingSince);
@@ -181,11 +183,13 @@ export class Term {
     } else if (this.#hasLostOwnCell(state)) {
       await this.#untilCellsAreBack(state, this.#options.clock.monotonic());
     }
+
     if (sweep) {
       this.#widenForSweep();
       await this.#writer.ensureDefaultDomain(state);
       await this.#caughtUp();
     }
+
     await this.#keepRoster(state);
     this.#lookAround(state);
     await this.#converge(state);
@@ -216,9 +220,11 @@ export class Term {
     const now = clock.now();
     const isOn = state.settings?.value.autoRebalance === true && this.placer.waitingCount === 0;
     if (!isOn || clock.monotonic() - this.#evenedAt < defaults.autoRebalanceEveryMs) return;
+
     this.#evenedAt = clock.monotonic();
     const wanted = await inSlices(autoRebalanceSteps(state, now), clock, signal);
     if (wanted === undefined) return;
+
     const committed = await this.#writer.commit([wanted], (value) => ({
       compare: [{ key: rebalanceKey, revision: 0 }],
       puts: [{ key: rebalanceKey, value: encode('rebalance', value) }],
@@ -247,6 +253,7 @@ export class Term {
     const missing = missingCells(state);
     const until = servingSince + defaults.presenceTtlMs;
     if (missing.length === 0 || clock.monotonic() >= until) return;
+
     log.info('brain.waits_for_cells', {
       cells: missing.length,
       first: missing[0],
@@ -277,12 +284,14 @@ export class Term {
     const now = clock.now();
     const after = nextRoster(state, now);
     if (after === undefined || state.corrupt.has(rosterKey)) return;
+
     const paused = pausedCells(before?.value);
     const committed = await this.#writer.commit([after], (value) => ({
       compare: [{ key: rosterKey, revision: before?.revision ?? 0 }],
       puts: [{ key: rosterKey, value: encode('roster', value) }],
     }));
     if (committed.length === 0) return;
+
     this.#writer.note(stormEvents(before?.value, after, now));
     const pausedNow = pausedCells(after);
     for (const cellId of paused) if (!pausedNow.has(cellId)) markCell(this.#scope, cellId, state);
@@ -313,6 +322,7 @@ export class Term {
       if (what.kind === 'task') this.#scope.tasks.add(what.guid);
       else markIndex(this.#scope, what.guid, what.index);
     }
+
     for (const name of state.domains.keys()) if (!this.#freshDomains.has(name)) this.#scope.all = true;
     this.#freshDomains = new Set(state.domains.keys());
     if (this.#knownCells !== undefined) this.#writer.note(cellEvents(this.#knownCells, state, now));
@@ -332,10 +342,12 @@ export class Term {
       if (!scope.all) this.#lookedSinceSweep += scope.lrps.size;
       this.#scope = emptyScope();
       markScope(this.#reached, scope);
+
       const now = clock.now();
       const steps = convergeSteps({ state, scope, now, routes: routes?.inForce() });
       const { decisions: all, work, due } = await inSlices(steps, clock, signal);
       await this.placer.add(work);
+
       const decisions = await this.placer.takeReplaces(state, all);
       for (const item of due) this.#agenda.add(item);
       const context = { now, unique: () => randomName(rng) };

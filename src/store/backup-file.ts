@@ -103,6 +103,7 @@ function headOf(head: Buffer, path: string): { header: BackupHeader; bodyFrom: n
       : 'check the file name';
     throw new SkepError('InvalidRequest', `${path} ${what}`, { field: 'file', hint });
   }
+
   const end = head.indexOf(10, magic.length);
   const parsed = backupHeaderSchema.safeParse(json(head.subarray(magic.length, end).toString('utf8')));
   if (end < 0 || !parsed.success) throw damaged(path, 'its header cannot be read');
@@ -120,6 +121,7 @@ function trailerOf(line: string, path: string): BackupTrailer {
   const value = json(line);
   const parsed = backupTrailerSchema.safeParse(value);
   if (parsed.success) return parsed.data;
+
   const failure = backupFailureSchema.safeParse(value);
   throw damaged(
     path,
@@ -154,9 +156,11 @@ export async function* readBackup(file: BackupFile): AsyncGenerator<readonly Bac
   const body = createReadStream(path, { start: bodyFrom, end: bodyFrom + trailer.bodyBytes - 1 });
   const tap = new PassThrough();
   tap.on('data', (chunk: Buffer) => void hash.update(chunk));
+
   const unpacked = createZstdDecompress();
   const unpacking = pipeline(body, tap, unpacked);
   unpacking.catch(() => undefined);
+
   let records = 0;
   let rest = '';
   const decoder = new TextDecoder('utf-8');
@@ -165,6 +169,7 @@ export async function* readBackup(file: BackupFile): AsyncGenerator<readonly Bac
       const text = rest + decoder.decode(chunk, { stream: true });
       const end = text.lastIndexOf('\n');
       rest = text.slice(end + 1);
+
       const portion =
         end < 0
           ? []
@@ -179,6 +184,7 @@ export async function* readBackup(file: BackupFile): AsyncGenerator<readonly Bac
   } catch (error) {
     throw error instanceof SkepError ? error : damaged(path, messageOf(error));
   }
+
   const { sha256, ...unsigned } = trailer;
   const found = hash.update('\n').update(unsignedText(unsigned)).digest('hex');
   if (found !== sha256 || rest !== '' || records !== trailer.records) {

@@ -158,6 +158,7 @@ export class BackupKeeper implements Backups {
     const { folder, clock } = this.#options;
     await mkdir(folder, { recursive: true, mode: 0o700 });
     await this.#refuseWithoutRoom();
+
     const at = clock.now();
     const raw = join(folder, '.new');
     await writeBackupFile(raw, this.#bytes(at, signal), signal);
@@ -178,6 +179,7 @@ export class BackupKeeper implements Backups {
     const [newest] = await this.list();
     const neededBytes = spareBytes + 2 * (newest?.bytes ?? 0);
     if (bavail * bsize >= neededBytes) return;
+
     const mib = (bytes: number): number => Math.floor(bytes / 2 ** 20);
     throw new SkepError(
       'InsufficientResources',

@@ -35,12 +35,14 @@ export async function* backupBytes(
     const header: BackupHeader = { clusterId, server, version, at, revision, compression: 'zstd' };
     const hash = createHash('sha256');
     yield hashed(hash, Buffer.from(`${backupMagic}${JSON.stringify(header)}\n`));
+
     const tally = newTally();
     let bodyBytes = 0;
     for await (const chunk of compressed(lines(first.value, reader, tally))) {
       bodyBytes += chunk.length;
       yield hashed(hash, chunk);
     }
+
     yield hashed(hash, Buffer.from('\n'));
     const unsigned = { ...tally, bodyBytes };
     const sha256 = hash.update(unsignedText(unsigned)).digest('hex');

@@ -74,6 +74,7 @@ export class CopyCheck {
     if (signal.aborted) return;
     this.#isRunning = true;
     this.#look();
+
     const end = (): void => {
       this.#isRunning = false;
       this.#timer?.cancel();
@@ -104,6 +105,7 @@ export class CopyCheck {
       this.#timer = undefined;
       return;
     }
+
     this.#turns += 1;
     if (this.#turns === patientTurns) this.#options.onChange(false);
     this.#wake();
@@ -141,6 +143,7 @@ export class CopyCheck {
     if (this.#reads.size >= readsMax) oldest?.abort(new Error('superseded by a newer read'));
     const read = new AbortController();
     this.#reads.add(read);
+
     const begunAtMs = this.#options.clock.monotonic();
     const known = this.#options.revision();
     try {

@@ -100,6 +100,7 @@ async function claimBy(
   const leader: Leader = { v: 1, server, raftTerm: right.raftTerm, since: clock.now() };
   const compare = [{ key: leaderKey, revision: right.over?.revision ?? 0 }];
   const puts = [{ key: leaderKey, value: encode('leader', leader), leaseId }];
+
   // If the answer is lost, the record may exist. Nobody extends its lease, and the next claim replaces it.
   const [outcome] = await bbs.commit([{ compare, puts }], { signal });
   if (outcome?.committed) {

@@ -77,6 +77,7 @@ export async function restoreRecords(options: RestoreOptions): Promise<RestoredR
     }
     if (waiting.length >= portionRecords) await flush();
   }
+
   await flush();
   const own = [
     ...(move === undefined ? old.heritage(server, restored.at) : recordsOfMove(move, restored)),
@@ -100,6 +101,7 @@ async function commitAll(bbs: Bbs, puts: readonly Put[], signal: AbortSignal): P
     open.push(put);
     chars += put.value.length;
   }
+
   if (open.length > 0) mutations.push({ compare: [], puts: open });
   if (mutations.length === 0) return;
   try {

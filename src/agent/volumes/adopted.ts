@@ -73,7 +73,9 @@ export class AdoptedVolumes {
     const { volumes, clock } = this.#cell();
     const node = await foreign.node(signal);
     const all = ask.volumes.length === 0 ? [] : await foreign.volumes(signal);
-    const meant = all.filter(({ name }) => ask.volumes.some((one) => matchDockerVolume(one, name, node)));
+    const meant = all.filter(({ name }) =>
+      ask.volumes.some((volumeName) => matchDockerVolume(volumeName, name, node)),
+    );
     const late = () => new SkepError('Timeout', 'timed out measuring the volume');
     const view = async ({ name, path }: ForeignVolume): Promise<DockerVolume> => ({
       name,
@@ -113,6 +115,7 @@ export class AdoptedVolumes {
         'InvalidStateTransition',
         `Docker volume ${volume} is not listed in cell.allowAdopting`,
       );
+
     const known = await this.#setOf(volume);
     if (known !== undefined) return known;
     const { path } = (await foreign.volumes(signal)).find(({ name }) => name === volume) ?? {};

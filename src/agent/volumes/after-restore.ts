@@ -32,11 +32,13 @@ export async function requireNoStrayWriter(
   if (assigned.restoredAt === 0 || user.kind !== 'lrp') return;
   const place = writtenOnCell(work, assigned.lrps.get(user.instanceGuid)?.actual ?? {});
   if (place === undefined) return;
+
   const only = ({ kind, guid, index, instanceGuid }: ContainerIdentity) =>
     kind === 'lrp' && guid === user.guid && index === user.index && !assigned.lrps.has(instanceGuid);
   const { clusterId, cellId } = cell.owner();
   const strays = await cell.runtime.list({ clusterId, cellId, signal, only });
   if (!strays.some(({ state }) => state === 'running')) return;
+
   throw new MountWait(
     `a container for ${instanceName(user.guid, user.index)} is missing from the restored cluster state and may still be writing to ${placeText(place)}. If the service was updated after the backup, repeat that update. Otherwise, restart the service with its restored configuration: skep restart ${user.guid}`,
   );

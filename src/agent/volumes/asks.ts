@@ -22,6 +22,7 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
   const copies = new CellCopies(cell, options);
   const answerAboutMirror = mirrorAnswers(cell.mirrors);
   const scanning = (signal: AbortSignal) => ({ folders: cell.volumes.folders, clock: cell.clock, signal });
+
   return {
     async serve(socket, ask, signal) {
       switch (ask.action) {

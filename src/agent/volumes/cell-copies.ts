@@ -50,15 +50,16 @@ export class CellCopies {
     const stop = new AbortController();
     const signal = AbortSignal.any([copying.signal, stop.signal]);
     stop.signal.addEventListener('abort', () => copying.wire.close());
+
     const earlier = ask.sets.flatMap(({ volumeId }) => this.#arriving.get(volumeId) ?? []);
-    for (const one of earlier)
-      one.stop.abort(new SkepError('Cancelled', 'superseded by another copy operation on the volume'));
+    for (const transfer of earlier)
+      transfer.stop.abort(new SkepError('Cancelled', 'superseded by another copy operation on the volume'));
     const ids = ask.sets.flatMap(({ id, spares, seed }) => [
       id,
       ...spares,
       ...(seed === undefined ? [] : [seed]),
     ]);
-    const ended = Promise.allSettled(earlier.map((one) => one.ended)).then(() =>
+    const ended = Promise.allSettled(earlier.map((transfer) => transfer.ended)).then(() =>
       inAll(
         ids,
         (id, work) => copying.volumes.using(id, work),
@@ -69,7 +70,7 @@ export class CellCopies {
     try {
       await ended;
     } finally {
-      for (const [id, one] of this.#arriving) if (one.stop === stop) this.#arriving.delete(id);
+      for (const [id, transfer] of this.#arriving) if (transfer.stop === stop) this.#arriving.delete(id);
     }
   }
 }

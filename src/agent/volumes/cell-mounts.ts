@@ -57,16 +57,16 @@ export class CellMounts {
     const { clock, log } = this.#options.cell();
     const { signal, patienceMs = Infinity } = starting;
     const giveUpAt = clock.monotonic() + patienceMs;
-    let said: string | undefined;
+    let lastReported: string | undefined;
     for (let waitMs = firstLookMs; ; waitMs = Math.min(lastLookMs, 1.5 * waitMs)) {
       try {
-        return await this.#try(starting, start, said === undefined);
+        return await this.#try(starting, start, lastReported === undefined);
       } catch (error) {
         if (!(error instanceof MountWait) || signal.aborted || clock.monotonic() >= giveUpAt) throw error;
-        if (error.message !== said)
+        if (error.message !== lastReported)
           log.info('mount.waits', { of: starting.user.guid, reason: error.message });
-        said = error.message;
-        starting.onWait(said);
+        lastReported = error.message;
+        starting.onWait(lastReported);
       }
       if (!(await pause(clock, waitMs, signal))) throw signal.reason;
     }
@@ -102,6 +102,7 @@ export class CellMounts {
     const { volumes, creations, config, failover } = this.#options.cell();
     const { user, instanceGuid, work, signal } = starting;
     await requireConsent(this.#options.cell(), this.#options.assigned(), starting);
+
     const place = user.kind === 'lrp' ? { index: user.index, cellId: config.cellId } : {};
     const uses = volumesOf(work, place).map((use) => ({ ...use, record: this.#recordOf(use) }));
     const inTurns = async (): Promise<void> => {
@@ -125,7 +126,7 @@ export class CellMounts {
   }
 
   #recordOf(use: VolumeUse): AssignedVolume {
-    const record = this.#assigned.records.find((one) => isSameVolume(one, use));
+    const record = this.#assigned.records.find((record) => isSameVolume(record, use));
     if (record === undefined)
       throw new MountWait(`this host has not received the configuration for volume ${volumeText(use)}`);
     if (record.hold !== undefined) throw new MountWait(`volume ${volumeText(use)} is locked: ${record.hold}`);
@@ -220,6 +221,7 @@ export class CellMounts {
         : tasks.get(other.guid)?.attempt === other.instanceGuid,
     );
     if (why === undefined) return;
+
     await compareWriters({
       ...starting,
       cell: this.#options.cell(),
@@ -252,7 +254,7 @@ export class CellMounts {
     await requireOwners(this.#paths, { name: volumeText(record), path: root }, engine.status.remappedTo);
 
     if (mount.subpath === undefined) {
-      const isTaken = prepared.mounts.some((one) => one.kind === 'folder' && one.source === root);
+      const isTaken = prepared.mounts.some((mount) => mount.kind === 'folder' && mount.source === root);
       const isFilled =
         !isTaken && mount.noCopy !== true && (await onDisk(() => this.#paths.isEmptyFolder(root)));
       const set = { volumeId: record.volumeId, setId: record.data };
@@ -287,6 +289,7 @@ export class CellMounts {
         'InvalidRequest',
         `volume ${volumeText(record)} uses a driver, so subpath mounts are not supported`,
       );
+
     const driver = driverOf(record, this.#options.cell().config.allowPrivileged);
     const place = { target: mount.path, isReadOnly: mount.readOnly === true };
     prepared.mounts.push({ kind: 'driver', ...driver, ...place, isFilled: mount.noCopy !== true });
@@ -305,9 +308,10 @@ export class CellMounts {
         'InvalidRequest',
         `bind mount source ${JSON.stringify(source)} must be an absolute path`,
       );
+
     const allowed = await this.#paths.allowed();
     const isMade = mount.kind === 'host' && mount.create === true;
-    const grants = this.#assigned.directoryGrants?.find((one) => one.domain === domain);
+    const grants = this.#assigned.directoryGrants?.find((grant) => grant.domain === domain);
     const path = await this.#resolve(prepared, source, isMade, async (real, isMissing) => {
       await requireGranted(this.#paths, grants, { source, readOnly }, real);
       // To make a directory is to write.

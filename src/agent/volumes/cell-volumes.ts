@@ -48,7 +48,7 @@ export class CellVolumes {
   async mounting(volumeId: string, signal: AbortSignal): Promise<Container[]> {
     const { clusterId, cellId } = this.#options.owner();
     const only = ({ volumes = [] }: Container['identity']) =>
-      volumes.some((one) => one.volumeId === volumeId);
+      volumes.some((volume) => volume.volumeId === volumeId);
     const all = await this.#options.runtime.list({ clusterId, cellId, signal, only });
     return all.filter(({ state }) => state === 'running');
   }
@@ -78,13 +78,13 @@ export class CellVolumes {
   /** Runs the work while no container that mounts the volume starts. Throws `ResourceConflict` when one still runs. */
   whileStopped<T>(volumeId: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     return this.inTurn(volumeId, signal, async () => {
-      const [one] = (await this.#options.isHandedOver?.(volumeId))
+      const [container] = (await this.#options.isHandedOver?.(volumeId))
         ? []
         : await this.mounting(volumeId, signal);
-      if (one !== undefined)
+      if (container !== undefined)
         throw new SkepError(
           'ResourceConflict',
-          `the volume is still in use by a container for ${one.identity.guid}`,
+          `the volume is still in use by a container for ${container.identity.guid}`,
         );
       await this.#options.gather?.(volumeId);
       return await work();
@@ -133,6 +133,7 @@ export class CellVolumes {
     if (label?.volumeId !== volume.id || !label.isComplete)
       throw new SkepError('ResourceNotFound', `data not found on host ${cellId}: ${path} is missing`);
     if (Math.max(label.epoch, label.replacedIn ?? 0) <= volume.epoch) return path;
+
     throw new SkepError(
       'InvalidStateTransition',
       `host ${cellId} has a newer version of the volume than the one requested (epoch ${volume.epoch})`,

@@ -29,6 +29,7 @@ export async function receiveVolumes(
     const prover = await copier.prover(path, `${folders.root}/${set.id}`, ready[place]?.origin === undefined);
     targets.push({ ...set, path, prover });
   }
+
   const direct = listenAt === undefined ? undefined : await copying.direct?.listen(listenAt, signal);
   try {
     await wire.send({ kind: 'ready', sets: ready, direct: direct && { port: direct.port, key: direct.key } });
@@ -59,6 +60,7 @@ async function obey(
       await wire.send({ kind: 'flushed' });
       continue;
     }
+
     const { path } = targets[order.set] ?? {};
     if (path === undefined)
       throw new SkepError('InvalidRequest', `volume copy ${order.set} is not part of this transfer`);

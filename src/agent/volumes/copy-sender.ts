@@ -198,6 +198,7 @@ class Sender {
         const label = await folders.read(data);
         if (label !== undefined) await folders.begin({ ...label, id });
       }
+
       // A clone first writes the dirty pages of its file, and that should not happen in the pause.
       await this.#flush();
       const moment = await this.#whilePaused(limitMs, async (pids, inTime) => {

@@ -77,8 +77,8 @@ export class CopySource {
   /** The changes are on the disk of the receiver. */
   endPass(since: number): void {
     const [{ listing }, maxBytes] = [this.#listed, this.#maxBytes];
-    const held = maxBytes ? withoutChanges(listing, this.#changes, ({ size }) => size > maxBytes) : listing;
-    this.#held = { listing: held, since };
+    const copied = maxBytes ? withoutChanges(listing, this.#changes, ({ size }) => size > maxBytes) : listing;
+    this.#held = { listing: copied, since };
   }
 
   /** Nothing may write meanwhile. */

@@ -48,6 +48,7 @@ export class DirectLines {
       .listen(address)
       .catch((error: unknown) => this.#note(address, error));
     if (listener === undefined) return undefined;
+
     const broken = () => this.#failAfter(receiverWaitMs, signal, () => undefined);
     const line = (): Line | undefined => {
       const socket = listener.take();
@@ -65,11 +66,13 @@ export class DirectLines {
     const clock = this.#clock;
     if (clock.monotonic() - (this.#brokeAt.get(address) ?? -Infinity) < avoidMs)
       return this.#note(address, 'a direct connection to this address failed within the last hour');
+
     const late = () => new Error(`port ${target.port} did not respond within ${dialDeadlineMs / 1_000} s`);
     const socket = await withDeadline(clock, dialDeadlineMs, signal, late, (inTime) =>
       this.#sockets.dial(target, inTime),
     ).catch((error: unknown) => this.#note(address, error));
     if (socket === undefined) return undefined;
+
     let isOpen = true;
     void socket.closed.then(() => (isOpen = false));
     const over = new AbortController();
@@ -77,6 +80,7 @@ export class DirectLines {
       this.#failAfter(senderWaitMs, AbortSignal.any([signal, over.signal]), () =>
         this.#brokeAt.set(address, clock.monotonic()),
       );
+
     return {
       line: () => (isOpen ? counted(this.#lineOn(socket, broken), server, clock) : undefined),
       close() {

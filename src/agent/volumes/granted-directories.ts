@@ -16,16 +16,18 @@ export async function requireGranted(
   const { source, readOnly } = mount;
   if (grants === undefined || real === source || (readOnly && timeFiles.includes(source))) return;
   const [granted, revoked] = [grants.granted.map(grantedPath), grants.revoked.map(grantedPath)];
-  const bounds = [...granted, ...revoked.filter((one) => coversPath(one, mount))];
+  const bounds = [...granted, ...revoked.filter((grant) => coversPath(grant, mount))];
   // Only an operator can have named another path.
-  if (!bounds.some((one) => coversPath(one, mount))) return;
+  if (!bounds.some((grant) => coversPath(grant, mount))) return;
+
   const writable = await Promise.all(
-    [...granted, ...revoked].filter((one) => !one.readOnly).map((one) => realPath(paths, one.source)),
+    [...granted, ...revoked].filter((grant) => !grant.readOnly).map((grant) => realPath(paths, grant.source)),
   );
   for (const bound of bounds) {
     const root = await rootOf(paths, bound.source, writable);
     if (coversPath({ ...bound, source: root }, { source: real, readOnly })) return;
   }
+
   const grant = `skep user grant ${grants.application} --host-dir ${shellWord(readOnly ? `${real}:ro` : real)}`;
   throw new SkepError(
     'InvalidRequest',
@@ -44,7 +46,7 @@ const realPath = (paths: HostPaths, path: string): Promise<string> =>
 async function rootOf(paths: HostPaths, folder: string, writable: readonly string[]): Promise<string> {
   for (let above = dirname(folder); above !== '/'; above = dirname(above)) {
     const real = await realPath(paths, above);
-    if (writable.some((one) => isWithin(real, one))) return folder;
+    if (writable.some((directory) => isWithin(real, directory))) return folder;
   }
   return await realPath(paths, folder);
 }

@@ -97,15 +97,15 @@ export async function composeContainers(
   signal: AbortSignal,
 ): Promise<ComposeContainer[]> {
   const found: ComposeContainer[] = [];
-  for (const one of (await foreign?.containers(project, signal)) ?? []) {
+  for (const container of (await foreign?.containers(project, signal)) ?? []) {
     // An image that Compose has built passes the project's labels on to Skep's containers.
-    if (one.isManaged || one.composeService === undefined) continue;
-    const directories = one.mounts.filter(({ volume }) => volume === undefined);
+    if (container.isManaged || container.composeService === undefined) continue;
+    const directories = container.mounts.filter(({ volume }) => volume === undefined);
     const empty = await Promise.all(directories.map(({ source }) => isKnownEmpty(hostPaths, source)));
     found.push({
-      name: one.name,
-      service: one.composeService,
-      isRunning: one.isRunning,
+      name: container.name,
+      service: container.composeService,
+      isRunning: container.isRunning,
       directories: directories.filter((_mount, at) => !empty[at]),
     });
   }

@@ -59,8 +59,8 @@ export async function addImageMounts(mounting: ImageMounting): Promise<void> {
   const { cell, starting, prepared, homed } = mounting;
   const { work, image, signal } = starting;
   const left = await leftFor(mounting);
-  const held = homed.length > 0 ? await cell.runtime.heldImage(image, { signal }) : undefined;
-  const folders = new Set([...(held?.volumes ?? []).map(plainDirectory), ...left.keys()]);
+  const heldImage = homed.length > 0 ? await cell.runtime.heldImage(image, { signal }) : undefined;
+  const folders = new Set([...(heldImage?.volumes ?? []).map(plainDirectory), ...left.keys()]);
 
   for (const target of unmounted([...folders].sort(), work)) {
     if (await joinVolume(mounting, target, left.get(target))) continue;
@@ -97,7 +97,7 @@ async function leftFor({
 async function joinVolume(mounting: ImageMounting, target: string, left: NotedVolume | undefined) {
   const { cell, assigned, files, starting, prepared, homed } = mounting;
   const use = homed.find(({ mount }) => mount === volumeAbove(starting.work, target));
-  const above = prepared.mounts.find((one) => one.target === use?.mount.path);
+  const above = prepared.mounts.find((mount) => mount.target === use?.mount.path);
   if (use === undefined || above?.kind !== 'folder') return false;
   const below = target.slice(above.target.length + 1);
 

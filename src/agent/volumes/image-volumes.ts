@@ -84,9 +84,12 @@ export class ImageVolumes {
     // The list is too old for a volume whose container has started or ended meanwhile.
     const userOf = (note: NotedVolume | undefined) => note && `${note.instanceGuid} ${note.leftAt}`;
     const isSteady = (name: string) => userOf(this.#notes.get(name)) === userOf(before.get(name));
-    for (const container of all.filter((one) => namesOf(one).every(isSteady))) this.saw(container);
+    for (const container of all.filter((container) => namesOf(container).every(isSteady)))
+      this.saw(container);
 
-    const used = new Set(all.flatMap((one) => (one.state === 'exited' ? [] : namesOf(one))));
+    const used = new Set(
+      all.flatMap((container) => (container.state === 'exited' ? [] : namesOf(container))),
+    );
     for (const note of this.notes)
       if (note.leftAt === undefined && !used.has(note.name) && isSteady(note.name))
         this.#put({ ...note, leftAt: cell.clock.now() });
@@ -102,7 +105,9 @@ export class ImageVolumes {
 
   /** For the record of an instance. Undefined: none of its images has a `VOLUME` without a mount. */
   foldersOf(instance: Parts & { readonly desired?: DesiredLrp | undefined }): ImageDirectories | undefined {
-    const all = containersIn(instance).flatMap((one) => this.#directoriesIn(one, instance.desired));
+    const all = containersIn(instance).flatMap((container) =>
+      this.#directoriesIn(container, instance.desired),
+    );
     // The record may lack room for all, so what is safe in a volume comes last.
     all.sort((a, b) => Number(a.place === 'volume') - Number(b.place === 'volume'));
     return all.length === 0 ? undefined : all.slice(0, imageDirectoriesMax);
@@ -113,6 +118,7 @@ export class ImageVolumes {
     const definition = lrp?.sidecars?.find(({ name }) => name === sidecar);
     // Nothing reads what a one-shot sidecar leaves there.
     if (definition?.completes === 'must') return [];
+
     const owner = sidecar === undefined ? {} : { sidecar };
     const own = imageVolumes.filter(({ target }) => unmounted([target], definition ?? lrp ?? {}).length > 0);
     return [
@@ -213,8 +219,9 @@ export class ImageVolumes {
 
   /** Deletes kept data for an operator, and first each crashed container that still holds it. */
   async #deleteNow(note: NotedVolume, containers: readonly Container[]): Promise<void> {
-    for (const one of containers)
-      if (one.state === 'exited' && namesOf(one).includes(note.name)) await this.removeContainer(one.id);
+    for (const container of containers)
+      if (container.state === 'exited' && namesOf(container).includes(note.name))
+        await this.removeContainer(container.id);
     if (await this.#delete(note)) return;
     throw new SkepError(
       'ResourceConflict',
@@ -231,8 +238,8 @@ export class ImageVolumes {
     if (work === undefined || note.fate !== undefined) return undefined;
 
     const mount = volumeAbove(work, note.target);
-    const use = volumesOf(work, { ...note, cellId }).find((one) => one.mount === mount);
-    const record = use && assigned.volumes.records.find((one) => isSameVolume(one, use));
+    const use = volumesOf(work, { ...note, cellId }).find((use) => use.mount === mount);
+    const record = use && assigned.volumes.records.find((record) => isSameVolume(record, use));
     if (use === undefined || record === undefined || record.driver !== undefined) return undefined;
 
     const ranOnActiveCopy = note.sets.includes(record.data);
@@ -337,9 +344,9 @@ export class ImageVolumes {
   }
 
   #put(note: NotedVolume): void {
-    const text = (one: NotedVolume | undefined) =>
+    const text = (note: NotedVolume | undefined) =>
       JSON.stringify(
-        Object.entries(one ?? {})
+        Object.entries(note ?? {})
           .filter(([, value]) => value !== undefined)
           .sort(([a], [b]) => (a < b ? -1 : 1)),
       );

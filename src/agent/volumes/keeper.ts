@@ -73,6 +73,7 @@ export class VolumeKeeper {
     this.#ports = ports;
     this.#options = options;
     this.#cell = cell;
+
     const failed = (of: string, error: unknown): void => {
       if (!cell.signal.aborted) cell.log.warn('volume.step_failed', { of, reason: messageOf(error) });
     };
@@ -132,9 +133,9 @@ export class VolumeKeeper {
     const { hostPaths, volumeDirectories } = this.#ports;
     const hostMounts = await hostPaths?.allowed();
     const volumeDisk = volumeDirectories && (await this.#lookAtDisk(volumeDirectories));
-    const said = { ...(hostMounts && { hostMounts }), ...(volumeDisk && { volumeDisk }) };
-    if (JSON.stringify(said) === JSON.stringify(this.#said)) return;
-    this.#said = said;
+    const report = { ...(hostMounts && { hostMounts }), ...(volumeDisk && { volumeDisk }) };
+    if (JSON.stringify(report) === JSON.stringify(this.#said)) return;
+    this.#said = report;
     this.#options.onChange();
   }
 
@@ -265,7 +266,7 @@ export class VolumeKeeper {
   /** Measures a set and reports its size. Only the active copy changes, so the others are measured once. */
   #measureIfDue(id: string, record: AssignedVolume, now: number): void {
     const { volumes, clock, links, log, signal } = this.#cell;
-    const set = record.sets.find((one) => one.id === id);
+    const set = record.sets.find((set) => set.id === id);
     if (set === undefined || (id !== record.data && set.bytes !== undefined)) return;
     const { dueAt = now, gapMs = measure.firstMs } = this.#measured.get(id) ?? {};
     if (now < dueAt) return;

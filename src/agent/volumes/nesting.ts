@@ -3,10 +3,10 @@
 /** Runs the work inside one wrapper for each item. The last item is the outermost. */
 export function inAll<T, R>(
   all: readonly T[],
-  wrap: (one: T, work: () => Promise<R>) => Promise<R>,
+  wrap: (item: T, work: () => Promise<R>) => Promise<R>,
   work: () => Promise<R>,
 ): Promise<R> {
-  return all.reduce((inner, one) => () => wrap(one, inner), work)();
+  return all.reduce((inner, item) => () => wrap(item, inner), work)();
 }
 
 /** Reads beside a run, which mostly waits. When one of the two fails, the other is ended first. */
@@ -19,7 +19,9 @@ export async function beside<T>(
   const either = AbortSignal.any([signal, failed.signal]);
   const running = run(either);
   const reading = read(either);
-  await Promise.all([running, reading].map((one) => one.catch((error: unknown) => failed.abort(error))));
+  await Promise.all(
+    [running, reading].map((promise) => promise.catch((error: unknown) => failed.abort(error))),
+  );
   failed.signal.throwIfAborted();
   return await reading;
 }

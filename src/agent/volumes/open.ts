@@ -133,6 +133,7 @@ async function ask(opening: Opening, asked: Asked, tries = 1) {
           await cell.volumes.folders.remove(asked.snapshot.id, { signal: cell.signal });
         throw isEarly ? new MountWait(messageOf(error)) : error;
       }
+
       const reason = `could not confirm with a quorum of servers that this host has the active copy of volume ${volumeText(record)}: ${messageOf(error)}`;
       if (tried >= tries) throw new MountWait(reason);
       opening.onWait(reason);

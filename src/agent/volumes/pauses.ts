@@ -111,7 +111,7 @@ export class Pauses {
 
   keepOnly(containers: readonly Container[]): void {
     for (const [id, { since }] of this.#times)
-      if (since === undefined && !containers.some((one) => one.id === id)) this.#times.delete(id);
+      if (since === undefined && !containers.some((container) => container.id === id)) this.#times.delete(id);
   }
 
   /** At the limit the containers continue at once, and the signal of the work aborts. This throws when the work has ended. */
@@ -217,7 +217,7 @@ export class Pauses {
   /** The engine continues a container that it must stop. That one may have written during the work. */
   async #requireStillPaused(containers: readonly Container[], signal: AbortSignal): Promise<void> {
     const now = await Promise.all(containers.map(({ id }) => this.#options.runtime.inspect(id, { signal })));
-    if (now.every((one) => one?.isPaused === true)) return;
+    if (now.every((container) => container?.isPaused === true)) return;
     throw new SkepError(
       'ResourceConflict',
       'a paused container was stopped or unpaused while the volume was being copied',

@@ -50,7 +50,7 @@ export class UpdateSnapshots {
   /** Begins the snapshot that a start will take, or brings it up to date. After a failure, that start does all the work. */
   async prepare(record: AssignedVolume, signal: AbortSignal): Promise<void> {
     const before = this.#claim(record);
-    const draft = before.then((one) => this.#catchUp(record, one, signal));
+    const draft = before.then((previous) => this.#catchUp(record, previous, signal));
     const waiting = { draft, taken: new AbortController() };
     this.#waiting.set(record.data, waiting);
     void this.#keep(record, waiting);

@@ -62,6 +62,7 @@ export async function doDuty(tools: Tools, duty: Duty, signal: AbortSignal): Pro
     await Promise.all(duty.containerIds.map((id) => insist(() => runtime.unpause(id, { signal }))));
     return;
   }
+
   const [id] = duty.containerIds;
   const isRunning = await insist(async () => {
     const container = await runtime.inspect(id, { signal });
@@ -69,6 +70,7 @@ export async function doDuty(tools: Tools, duty: Duty, signal: AbortSignal): Pro
     return container?.state === 'running';
   });
   if (!isRunning) return;
+
   // The command before the backup may still run, and would take its lock afterwards.
   const matches = (value: string): boolean => value === duty.volumeId;
   await runtime.endExecs(id, { variable: backupVariable, matches, signal });

@@ -105,8 +105,8 @@ export function backupProblems(volume: Volume, homeAddress: string | undefined):
 export function chosenBackup(all: readonly Backup[], volume: string, id: string | undefined): Backup {
   const found =
     id === undefined
-      ? (all.find((one) => one.volume === volume) ?? all[0])
-      : all.find((one) => id.startsWith(one.id));
+      ? (all.find((backup) => backup.volume === volume) ?? all[0])
+      : all.find((backup) => id.startsWith(backup.id));
   if (found !== undefined) return found;
   const message =
     id === undefined ? 'the repository has no backups' : `backup ${JSON.stringify(id)} not found`;
@@ -166,6 +166,7 @@ export function restoreBehindCrash(volume: Volume, lrp: string, writers: readonl
   const { backup, aside, at } = restored;
   const other = otherImages(backup?.writers ?? [], writers).find(({ guid }) => guid.split(':')[0] === lrp);
   if (other === undefined && now - at > 86_400_000) return undefined;
+
   const text = volumeText(volume);
   const what =
     backup === undefined ? 'was imported from an archive' : `was restored from backup ${backup.id}`;

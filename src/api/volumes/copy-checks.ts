@@ -31,11 +31,11 @@ export function withCheck(
   { id, cellId }: Pick<DataSet, 'id' | 'cellId'>,
   check: CopyCheck,
 ): Volume {
-  const set = volume.sets.find((one) => one.id === id && one.cellId === cellId);
+  const set = volume.sets.find((set) => set.id === id && set.cellId === cellId);
   if (set === undefined || !addsFinding(set, check)) return volume;
 
   const checked = { ...set, fingerprint: set.fingerprint ?? check.fingerprint, damage: check.damage };
-  return { ...volume, sets: volume.sets.map((one) => (one === set ? checked : one)) };
+  return { ...volume, sets: volume.sets.map((candidate) => (candidate === set ? checked : candidate)) };
 }
 
 export const damageText = ({ cellId, damage }: DataSet): string =>

@@ -9,8 +9,8 @@ export const isInDns = (name: string, { domain }: InApplication): boolean =>
   isHostName(fullName(name, applicationZone(domain)));
 
 /** Only `eu.shop` and `shop` can share a name: `api` of the one is `api.eu` of the other. */
-export function areNested(one: string, other: string): boolean {
-  const [a, b] = [applicationZone(one), applicationZone(other)];
+export function areNested(first: string, other: string): boolean {
+  const [a, b] = [applicationZone(first), applicationZone(other)];
   return a.endsWith(`.${b}`) || b.endsWith(`.${a}`);
 }
 
@@ -24,10 +24,10 @@ function answersTo(lrp: InApplication, name: string): boolean {
 }
 
 /** A full name that these services of different applications would both have. */
-export function sharedName(one: InApplication, other: InApplication): string | undefined {
-  if (!areNested(one.domain, other.domain)) return undefined;
+export function sharedName(first: InApplication, other: InApplication): string | undefined {
+  if (!areNested(first.domain, other.domain)) return undefined;
   return (
-    fullNames(one).find((name) => answersTo(other, name)) ??
-    fullNames(other).find((name) => answersTo(one, name))
+    fullNames(first).find((name) => answersTo(other, name)) ??
+    fullNames(other).find((name) => answersTo(first, name))
   );
 }

@@ -65,6 +65,7 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
       text: `On the last sync attempt, the containers would have been paused for about ${secondsText(expectedMs)}.`,
       ms: expectedMs,
     };
+
   const readMs =
     bytes === undefined || canSnapshot === true ? undefined : (1_000 * bytes) / pauseBytesPerSecond;
   if (pause?.ranOut === true) {
@@ -81,6 +82,7 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
     return {
       text: `The host supports snapshots, so how long containers are paused depends on the number of files rather than their size. The pause limit is ${limitText(limitMs)}.`,
     };
+
   const unless = canSnapshot === undefined ? ', unless the host uses XFS or btrfs' : '';
   if (bytes === undefined || readMs === undefined) {
     const fitting = formatBytes((limitMs / 1_000) * pauseBytesPerSecond);
@@ -88,6 +90,7 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
       text: `The volume's size is not known yet. Containers are paused while each changed file is read in full${unless}. About ${fitting} can be read within the pause limit of ${limitText(limitMs)}.`,
     };
   }
+
   const takes = readMs < 1_000 ? 'less than 1 s' : `about ${secondsText(readMs)}`;
   return {
     text: `If all ${formatBytes(bytes)} changes between syncs, as is typical for a database, each sync pauses the containers for ${takes}${unless}.`,
@@ -126,11 +129,13 @@ function longerPause(facts: PauseFacts): Way[] {
   const { volume, limitMs, isInFile } = facts;
   const neededMs = Math.max(estimate(facts).ms ?? 0, limitMs);
   if (neededMs >= pauseLimitMaxMs) return [];
+
   const seconds = Math.ceil(Math.min(pauseLimitMaxMs, limitMargin * neededMs) / 1_000);
   const cost = facts.hasFailover
     ? ''
     : `, which increases the sync interval to about ${spanOf(restFactor * neededMs)}`;
   const text = `allow containers to be paused for longer during each sync${cost}`;
+
   return [
     isInFile === true
       ? { text: `${text}, with "pauseLimitMs: ${seconds * 1_000}" in its x-skep.standby` }

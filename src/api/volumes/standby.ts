@@ -24,6 +24,7 @@ export function withStandby(volume: Volume, setting: StandbySetting | false, now
       sets: sets.filter(({ kind }) => kind !== 'standby'),
     };
   }
+
   const { everyMs, pauseLimitMs, cell } = setting;
   if (!standby) return { ...volume, standby: { everyMs, pauseLimitMs, cell, since: now } };
   if (standby.everyMs === everyMs && standby.pauseLimitMs === pauseLimitMs && standby.cell === cell)
@@ -75,6 +76,7 @@ function restedRefreshAt(...[volume, standby, isCopyInPlace]: Parameters<typeof 
   const isFirst = volume.spares?.length === 0 && failed === undefined;
   const isOutgrown = isFirst && isMuchSmaller(copy?.bytes, volume.bytes);
   const due = isCopyInPlace && !isOutgrown ? (copy?.at ?? 0) + everyMs : 0;
+
   // A volume without a copy does not wait for the rest, unless it is the pause that fails.
   const rested =
     pause && !isFirst && (isCopyInPlace || (failed !== undefined && pause.ranOut === true))
@@ -144,6 +146,7 @@ export function rankCells(volume: Volume, homeZone: string, cells: readonly Cand
     const place = ofA.findIndex((merit, at) => merit !== ofB[at]);
     return place < 0 ? (a.cellId < b.cellId ? -1 : 1) : (ofB[place] ?? 0) - (ofA[place] ?? 0);
   };
+
   return cells
     .filter(({ cellId }) => cellId !== volume.home)
     .sort(better)

@@ -22,6 +22,7 @@ export function takeoverLines(takeover: Takeover, now: Millis, timeOf: (at: Mill
           `Writes from ${timeOf(oldest)} until ${from} was lost at ${timeOf(lostAt)} (${spanOf(lostAt - oldest)}) will be missing.`,
           `${from} may still be running and writing to the volume. Those writes will also be missing after the failover. Power off that host if you can.`,
         ];
+
   return [
     ...copies.flatMap((copy) => [
       `The standby copy of ${copy.volume} on ${to} is ${spanOf(now - copy.at)} old.`,

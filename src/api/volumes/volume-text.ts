@@ -58,7 +58,7 @@ export const volumeFacts: readonly VolumeFact[] = [
 
 /** As `skep volume rm` takes it: `data@2` for the old copy of epoch 2, otherwise with the id of the set. */
 export function setName(volume: Volume, set: DataSet): string {
-  const alike = volume.sets.filter((one) => wasActive(one) && one.epoch === set.epoch);
+  const alike = volume.sets.filter((candidate) => wasActive(candidate) && candidate.epoch === set.epoch);
   return `${volumeText(volume)}@${wasActive(set) && alike.length === 1 ? set.epoch : set.id}`;
 }
 
@@ -90,6 +90,7 @@ export function inUse(
       ? `skep ${first.isSchedule ? 'schedule rm' : 'task cancel'} ${first.guid}`
       : `skep rm ${first?.guid}, or skep update ${first?.guid} --volume-rm ${first?.path}`;
   const usual = first === undefined ? 'try again when the workload has stopped' : `first run: ${end}`;
+
   return new SkepError('ResourceConflict', `volume ${text} is in use by ${names.join(', ')}`, {
     hint: isAway
       ? `if the data is permanently lost, start over with an empty volume: skep volume rm --lost ${text}`
@@ -125,5 +126,5 @@ export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): 
       users.length > 0 &&
       `${users.map(({ guid }) => guid).join(', ')} will then start with an EMPTY volume.`,
   ];
-  return sentences.filter((one) => typeof one === 'string');
+  return sentences.filter((sentence) => typeof sentence === 'string');
 }

@@ -35,11 +35,12 @@ function follow(cli: Cli, socket: Socket) {
   const { client, io, signal } = cli;
   const close = (): void => socket.close(1000, 'the stream has ended');
   signal.addEventListener('abort', close, { once: true });
+
   const from = incoming(socket, client.address, io.clock, silenceMaxMs);
-  let [said, bytes, toldAt] = ['', 0, io.clock.monotonic()];
+  let [lastMessage, bytes, toldAt] = ['', 0, io.clock.monotonic()];
   const data = dataOf(from, (text) => {
-    if (text !== said) cli.note(`Status: ${text}`);
-    said = text;
+    if (text !== lastMessage) cli.note(`Status: ${text}`);
+    lastMessage = text;
   });
   const count = (more: number): number => {
     bytes += more;
@@ -94,6 +95,7 @@ async function exportTo(cli: Cli, query: ExportQuery, file: string): Promise<und
     throw new SkepError('ResourceExists', `${file} already exists`, {
       hint: 'specify a different file name',
     });
+
   // The role console may export a volume, but not read its record.
   const volume = await volumeIfAny(cli, query).catch(() => undefined);
   if (volume?.isPartial === true)
@@ -173,6 +175,7 @@ async function importFrom(
     throw new SkepError('InvalidRequest', 'cannot read an archive from a terminal', {
       hint: 'specify a file',
     });
+
   const handle =
     file === '-'
       ? undefined
@@ -203,6 +206,7 @@ async function upload(cli: Cli, query: ImportQuery, produce: Producer): Promise<
   const { data, count, close } = follow(cli, socket);
   const over = new AbortController();
   const signal = AbortSignal.any([cli.signal, over.signal]);
+
   // When the other end has left, its last frame says why.
   const send = (frame: Uint8Array): Promise<void> => socket.send(frame).catch(() => untilAborted(signal));
   const answer = json(data) as Promise<{ jobId: string }>;
@@ -245,6 +249,7 @@ export async function fillVolume(
   const volume = await volumeIfAny(cli, id);
   const ifNew = isReplaced !== true;
   if (ifNew && volume !== undefined && volume.isNew !== true) return false;
+
   const query = { domain: id.domain, name: id.name, cell: volume?.home ?? cell, ifNew };
   const flags = ['--create', '--file=-', '--format=posix', '--sparse', '--numeric-owner'];
   const isFilled = await upload(cli, query, async (onOutput, signal) => {

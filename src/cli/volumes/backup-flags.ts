@@ -84,9 +84,11 @@ export function keysOf(
   if (flags.sshKey !== undefined || flags.hostKey !== undefined || (kind === 'sftp' && isNeeded))
     return { ssh: sshKeys(cli, flags) };
   if (kind !== 's3') return {};
+
   const { AWS_ACCESS_KEY_ID: keyId, AWS_SECRET_ACCESS_KEY: secret, AWS_DEFAULT_REGION: region } = cli.io.env;
   if (keyId && secret) return { s3: { keyId, secret, ...(region && { region }) } };
   if (!isNeeded) return {};
+
   throw new SkepError('InvalidRequest', 'an S3 target requires an access key', {
     hint: 'set the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
   });
@@ -104,11 +106,13 @@ function sshKeys({ io }: Cli, { sshKey, hostKey }: KeyFlags): NonNullable<Backup
       throw new SkepError('InvalidRequest', `${flag}: ${messageOf(cause)}`, { field: flag, cause });
     }
   };
+
   // OpenSSH cannot read a pasted key whose lines have surrounding spaces.
   const key = read('--ssh-key', sshKey).replace(/^[ \t]+|[ \t]+$/gm, '');
   const lines = read('--host-key', hostKey).replace(/^\s*[#@].*/gm, '');
   const hostKeys = lines.match(/(?<=^|\s)(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+/g) ?? [];
   if (hostKeys.length > 0) return { key, hostKeys };
+
   throw new SkepError('InvalidRequest', `--host-key: no public key found in ${hostKey}`, {
     field: '--host-key',
     hint,
@@ -123,6 +127,7 @@ export async function sourceOf(
   if (flags.from === undefined && (flags.sshKey ?? flags.hostKey) !== undefined)
     throw new SkepError('InvalidRequest', '--ssh-key and --host-key require --from');
   if (flags.from === undefined) return { cell };
+
   const target = checkedTarget('--from', flags.from);
   const keys = keysOf(cli, target, flags, true);
   return {

@@ -53,7 +53,7 @@ export async function runBackupCommand(
   const { client, signal } = cli;
   const params = parseVolume(text);
   const { to, schedule, timeZone, keep, before, after, pauseLimit, passwordStdin, sshKey, hostKey } = flags;
-  const isGiven = (...all: unknown[]): boolean => all.some((one) => one !== undefined);
+  const isGiven = (...all: unknown[]): boolean => all.some((value) => value !== undefined);
   const hasOthers = isGiven(
     to,
     keep,
@@ -68,22 +68,26 @@ export async function runBackupCommand(
   );
   if (flags.drill)
     return await drill(cli, text, flags, hasOthers || isGiven(flags.off, flags.on, flags.verify));
+
   const isSetting = hasOthers || isGiven(schedule, timeZone);
   if ((flags.off || flags.on) && (isSetting || flags.verify || (flags.off && flags.on)))
     throw new SkepError(
       'InvalidRequest',
       `${flags.off ? '--off' : '--on'} cannot be used with other options`,
     );
+
   const volume = await findVolume(cli, text);
   if (flags.off) return await turnOff(cli, volume);
   if (flags.on) return await cover(cli, volume, true);
+
   if (keep !== undefined && to === undefined)
     for (const warning of await retentionPreview(cli, volume, keep)) cli.warn(`Warning: ${warning}.`);
   const set = isSetting ? await setUp(cli, volume, flags) : undefined;
-  for (const one of (set ? await findVolume(cli, text) : volume).problems)
-    if (one.isPartial === true) cli.warn(`Warning: ${one.text}; ${one.hint}`);
+  for (const problem of (set ? await findVolume(cli, text) : volume).problems)
+    if (problem.isPartial === true) cli.warn(`Warning: ${problem.text}; ${problem.hint}`);
   await warnOfInner(cli, volume);
   if (set !== undefined && !flags.verify && (to === undefined || volume.isNew === true)) return undefined;
+
   const { jobId } = await client.call(
     'startVolumeBackup',
     { params, body: { verify: flags.verify } },
@@ -114,6 +118,7 @@ export async function retentionPreview(
   }));
   const policy = `with retention ${keepText(keep)}, the next backup of ${text}`;
   if (expired === undefined) return [`${policy} may delete existing backups. Skep could not list them`];
+
   return expired.length === 0
     ? []
     : [`${policy} deletes at least ${expired.length} of its ${rows.length} backups: ${someOf(expired, 5)}`];
@@ -226,6 +231,7 @@ async function tellSettings(
       'This password is shown only once. Store it outside the cluster: if you lose both the cluster and the password, the backups cannot be restored.',
     );
   }
+
   for (const warning of warnings) cli.warn(`Warning: ${warning}.`);
   if (backup.exclude) cli.note(`Excluded paths: ${backup.exclude.join(', ')}`);
   if (proposal === undefined || !mayPropose) return;

@@ -22,6 +22,7 @@ export async function drill(cli: Cli, text: string, flags: DrillFlags, hasOthers
     throw new SkepError('InvalidRequest', '--drill cannot be combined with backup settings', {
       hint: '--drill accepts only -d, or --schedule and --time-zone to schedule drills',
     });
+
   const { domain, name, ...volume } = await findVolume(cli, text);
   const params = { domain, name };
   if (schedule === undefined)
@@ -29,6 +30,7 @@ export async function drill(cli: Cli, text: string, flags: DrillFlags, hasOthers
       plan: (limits) => client.call('planDrill', { params }, limits),
       start: (limits) => client.call('startDrill', { params }, limits),
     });
+
   const set = await client.call('setDrill', { params, body: { schedule, timeZone } }, { signal });
   if (isData(cli)) await printData(cli, set);
   cli.note(

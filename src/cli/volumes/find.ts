@@ -14,10 +14,12 @@ export function parseVolume(text: string): VolumeId {
     throw new SkepError('InvalidRequest', `${JSON.stringify(text)} is a host directory, not a volume`, {
       hint: 'Skep does not move or back up host directories. To list volumes: skep volumes',
     });
+
   const id = volumeIdOf(text);
   const issue = (domainNameSchema.safeParse(id.domain).error ?? volumeNameSchema.safeParse(id.name).error)
     ?.issues[0];
   if (issue === undefined) return id;
+
   throw new SkepError('InvalidRequest', `volume name ${JSON.stringify(text)} ${issue.message}`, {
     hint: 'for example data, or shop/data for a volume in the shop application',
   });

@@ -25,13 +25,13 @@ export async function followJob(
 ): Promise<JobEnd> {
   const { clock } = cli.io;
   const text = volumeText(id);
-  let told = { step: '', line: '', at: 0 };
+  let lastReported = { step: '', line: '', at: 0 };
   let goneAt: number | undefined;
   const ask = async () => {
     const { job, ended = {} } = await cli.client.call('getVolume', { params: id }, { signal: cli.signal });
     return {
       job: job?.id === jobId ? job : undefined,
-      end: Object.values(ended).find((one) => one.id === jobId),
+      end: Object.values(ended).find((end) => end.id === jobId),
     };
   };
   const { end } = await follow(cli, {
@@ -49,12 +49,14 @@ export async function followJob(
       if (job === undefined || over !== undefined) return [];
       const [step, line, at] = [job.progress?.text ?? '', progressText(job), clock.monotonic()];
       if (step === '' && clock.now() - job.since < repeatMs) return [];
-      if (line === told.line || (step === told.step && at - told.at < repeatMs)) return [];
-      told = { step, line, at };
+      if (line === lastReported.line || (step === lastReported.step && at - lastReported.at < repeatMs))
+        return [];
+      lastReported = { step, line, at };
       return [`${label}: ${line}`];
     },
   });
   if (end !== undefined) return end;
+
   throw new SkepError('ResourceConflict', `superseded by another operation on volume ${text}`, {
     hint: `see: skep volume show ${text}`,
   });

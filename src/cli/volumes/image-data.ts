@@ -16,7 +16,7 @@ export async function tellImageData(
   cli: Cli,
   query: { readonly guid: string } | { readonly domain: string } | { readonly cell: string },
   sentences: Partial<Record<ImageDirectories[number]['place'], Sentence>>,
-  said: readonly string[] = [],
+  alreadyShown: readonly string[] = [],
 ): Promise<void> {
   const { rows } = await cli.client
     .call('listInstances', { query: { ...query, limit } }, { signal: cli.signal })
@@ -27,5 +27,5 @@ export async function tellImageData(
       return (folders.length > 0 && sentences[place]?.(row.guid, folders)) || [];
     }),
   );
-  for (const text of new Set(texts)) if (!said.includes(text)) cli.warn(text);
+  for (const text of new Set(texts)) if (!alreadyShown.includes(text)) cli.warn(text);
 }

@@ -50,12 +50,14 @@ async function manageKeptData(cli: Cli, id: string, { to, rm }: Flags): Promise<
   for (const { cellId, why } of silent) cli.warn(`could not list anonymous volumes on ${cellId}: ${why}`);
   const rows = all.filter((row) => row.id.startsWith(id));
   if (to === undefined && rm !== true) return await list(cli, rows);
+
   const [row] = rows;
   const hint = "specify an ID listed by 'skep volume kept'";
   if (id === '' || rows.length > 1)
     throw new SkepError('InvalidRequest', 'a unique ID is required', { hint });
   if (row === undefined)
     throw new SkepError('ResourceNotFound', `anonymous volume ${id} not found`, { hint });
+
   const params = { cell: row.cellId, id: row.id };
   const what = `${row.of}'s data from ${row.path}`;
   if (to !== undefined) {
@@ -65,6 +67,7 @@ async function manageKeptData(cli: Cli, id: string, { to, rm }: Flags): Promise<
     cli.note(`To mount the volume: skep update NAME -v ${body.name}:${row.path}`);
     return;
   }
+
   await confirm(cli, [`This deletes ${what}.`, 'This cannot be undone. Continue?']);
   await client.call('removeKeptData', { params }, { signal });
   cli.note(`Deleted ${what}.`);

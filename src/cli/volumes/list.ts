@@ -49,12 +49,14 @@ async function list(cli: Cli, { app: domain, cell }: ListFlags): Promise<undefin
         : 'No volumes found. Volumes are created on first use: skep run NAME IMAGE --volume data:/data',
   });
   if (cli.format !== 'table' && cli.format !== 'wide') return;
+
   for (const {
     text,
     problems: [worst],
   } of rows) {
     if (worst !== undefined) cli.note(`${text}: ${worst.text}. See: skep volume show ${text}`);
   }
+
   for (const text of found.map(volumeText))
     cli.note(
       `${text}: data for this volume exists on a host, but is not recorded in the cluster state. To list its copies: skep volume use ${text}`,
@@ -102,6 +104,7 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
     ['Created', `${formatAge(volume.createdAt, now)} ago`],
   ];
   const older = sets.filter(({ kind }) => kind !== 'standby');
+
   return [
     ...facts.flatMap(([label, value]) =>
       value && value !== '-' ? [`${`${label}:`.padEnd(13)}${escapeText(value)}`] : [],

@@ -38,7 +38,7 @@ const writablePaths = ({ users }: VolumeView, service: string | undefined): stri
 /** The mirrored volumes that a task would mount for writing. */
 async function writtenMirrors(cli: Cli, task: TaskMounts): Promise<VolumeView[]> {
   const mounts = task.mounts ?? [];
-  const written = mounts.flatMap((one) => (one.kind === 'volume' && !one.readOnly ? one.volume : []));
+  const written = mounts.flatMap((mount) => (mount.kind === 'volume' && !mount.readOnly ? mount.volume : []));
   const mirrored = task.like === undefined && written.length === 0 ? [] : await listMirrored(cli);
   if (mirrored.length === 0) return [];
 
@@ -46,7 +46,7 @@ async function writtenMirrors(cli: Cli, task: TaskMounts): Promise<VolumeView[]>
   const domain = service?.domain ?? task.domain ?? 'default';
   const isWritten = (volume: VolumeView): boolean =>
     (volume.domain === domain && written.includes(volume.name)) ||
-    writablePaths(volume, service?.guid).some((path) => mounts.every((one) => one.path !== path));
+    writablePaths(volume, service?.guid).some((path) => mounts.every((mount) => mount.path !== path));
   return mirrored.filter(isWritten);
 }
 
@@ -62,7 +62,7 @@ export async function confirmTaskMounts(
 ): Promise<void> {
   const [cause, instead] = kind === 'task' ? ['this task', "'skep exec'"] : ['each run', '--in'];
   for (const volume of await writtenMirrors(cli, task)) {
-    const given = task.mounts?.find((one) => one.kind === 'volume' && one.volume === volume.name);
+    const given = task.mounts?.find((mount) => mount.kind === 'volume' && mount.volume === volume.name);
     const { path = 'PATH' } = given ?? volume.users.find(({ readOnly }) => !readOnly) ?? {};
     const advice = `To keep it, use ${instead}, or mount the volume read-only with -v ${shellWord(`${volume.name}:${path}:ro`)}`;
     for (const warning of rebuildWarnings(volume, cause))
@@ -72,8 +72,8 @@ export async function confirmTaskMounts(
 
 export async function confirmCopyInto(cli: Cli, service: string, destination: string): Promise<void> {
   const target = posix.resolve('/', destination);
-  const volume = (await listMirrored(cli)).find((one) =>
-    writablePaths(one, service).some((path) => isWithin(target, posix.resolve(path))),
+  const volume = (await listMirrored(cli)).find((volume) =>
+    writablePaths(volume, service).some((path) => isWithin(target, posix.resolve(path))),
   );
   for (const warning of rebuildWarnings(volume, 'this copy'))
     await confirmSurprise(cli, `${warning}. To keep it, copy to a path outside the volume, such as /tmp.`, {

@@ -114,7 +114,7 @@ export async function followMove(
   }
 
   const end = await followJob(cli, volumeIdOf(first), job, subject);
-  const after = await Promise.all(volumes.map((one) => findVolume(cli, one)));
+  const after = await Promise.all(volumes.map((name) => findVolume(cli, name)));
   const hasMoved = after[0]?.home === to;
   if (isData(cli)) await printData(cli, { ...begun, ...end, home: after[0]?.home });
   else if (end.outcome === 'done') cli.print(`${subject}: ${end.text}.`);
@@ -132,7 +132,7 @@ export async function followMove(
       ({ mirror, sets, epoch }) =>
         !mirror || sets.some((set) => set.kind === 'aside' && set.epoch === epoch - 1),
     )
-    .map((one) => `${one.text}@${one.epoch - 1}`);
+    .map((volume) => `${volume.text}@${volume.epoch - 1}`);
   if (asides.length > 0)
     cli.note(
       `The original data is retained on ${from}. To delete it when you no longer need it: skep volume rm ${asides.join(' ')}`,

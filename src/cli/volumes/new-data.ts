@@ -57,15 +57,17 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
       const why = await client.call('why', { params: { guid }, query: {} }, { signal });
       const all = why.instances.map(({ actual }) => actual);
       const now = io.clock.monotonic();
-      const hasCrashed = all.some((one) => hasCrashedSince(one, restored?.at ?? 0));
+      const hasCrashed = all.some((instance) => hasCrashedSince(instance, restored?.at ?? 0));
       const isReady = all.every(
         ({ state, routable }) => state === 'COMPLETED' || (state === 'RUNNING' && routable),
       );
       const hasCompleted = all.length > 0 && all.every(({ state }) => state === 'COMPLETED');
       readyAt = isReady ? (readyAt ?? now) : undefined;
+
       const isApart = all.some(({ placementError }) => placementError?.cause?.code === 'volumes-apart');
       // The refusal may be from before this restore.
       const behind = isApart ? await volumesElsewhere(cli, id, guid) : [];
+
       return {
         why,
         behind,
@@ -99,6 +101,7 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
       printWhy(cli, why);
       return exitCodes.failed;
     }
+
     if (hasCompleted)
       cli.note(`${guid} has already completed. To run it again on the new data: skep restart ${guid}`);
     else if (why.instances.length > 0) cli.note(`${guid} is running with the new data.`);
@@ -115,7 +118,7 @@ function printWhy({ io, paint, warn }: Cli, why: Why): void {
 /** The other volumes of this LRP whose home is another cell. */
 async function volumesElsewhere({ client, signal }: Cli, id: VolumeId, guid: string): Promise<string[]> {
   const { rows } = await client.call('listVolumes', { query: { domain: id.domain } }, { signal });
-  const own = rows.find((one) => isSameVolume(one, id))?.home;
+  const own = rows.find((volume) => isSameVolume(volume, id))?.home;
   return rows
     .filter(({ home = own, users }) => home !== own && users.some((user) => user.guid === guid))
     .map(volumeText);

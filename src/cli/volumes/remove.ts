@@ -99,12 +99,13 @@ async function oneSet(cli: Cli, name: string, which: string): Promise<Doomed> {
   const text = volumeText(parseVolume(name));
   const done = `Removed ${text}@${which}.`;
   const isEpoch = /^\d{0,9}$/.test(which);
+
   // A cell may have data of a volume that the records do not know.
   const volume = await findVolume(cli, name).catch((error: unknown) => {
     if (!isEpoch && error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
     throw error;
   });
-  const set = volume?.sets.find((one) => one.id === which || setName(volume, one) === `${text}@${which}`);
+  const set = volume?.sets.find((set) => set.id === which || setName(volume, set) === `${text}@${which}`);
   if (volume !== undefined && set !== undefined) {
     const question =
       volume.adopted?.set === set.id
@@ -115,7 +116,8 @@ async function oneSet(cli: Cli, name: string, which: string): Promise<Doomed> {
   if (volume === undefined || !isEpoch) {
     return { text, question: `This deletes copy ${text}@${which}.`, done, query: { set: which } };
   }
-  const names = volume.sets.filter(({ kind }) => kind !== 'standby').map((one) => setName(volume, one));
+
+  const names = volume.sets.filter(({ kind }) => kind !== 'standby').map((set) => setName(volume, set));
   throw new SkepError('ResourceNotFound', `volume ${text} has no old copy ${text}@${which}`, {
     hint: names.length === 0 ? 'it has no old copies' : `old copies: ${names.join(', ')}`,
   });

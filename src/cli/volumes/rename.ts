@@ -39,6 +39,7 @@ async function rename(cli: Cli, from: string, to: string): Promise<undefined> {
   if (isData(cli)) await printData(cli, volume);
   else if (cli.format === 'name') cli.print(volume.text);
   cli.note(`Renamed volume ${volumeText(request.params)} to ${volume.text}.`);
+
   const { domain, name } = request.params;
   if (isInFile === true)
     cli.note(

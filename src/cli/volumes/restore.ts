@@ -131,8 +131,8 @@ async function restore(
     return undefined;
   }
 
-  for (const one of as ? [as] : volumes)
-    if (!(await isDone(cli, one, jobId, 'restore'))) return exitCodes.failed;
+  for (const volume of as ? [as] : volumes)
+    if (!(await isDone(cli, volume, jobId, 'restore'))) return exitCodes.failed;
   return await watchUsers(cli, destination);
 }
 

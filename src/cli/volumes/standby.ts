@@ -105,6 +105,7 @@ async function turnOn(cli: Cli, params: VolumeId, flags: StandbyFlags): Promise<
   const body = { everyMs, pauseLimitMs, cell: flags.anyCell === true ? null : flags.cell, now };
   await findVolume(cli, text);
   await tellPause(cli, [params], pauseLimitMs);
+
   const { job, volumes } = await cli.client.call('setStandby', { params, body }, { signal: cli.signal });
   if (volumes.length > 1)
     cli.note(`${volumes.join(', ')} are mounted together, so they are copied together.`);
@@ -128,6 +129,7 @@ async function tellPause(cli: Cli, ids: readonly VolumeId[], pauseLimitMs?: numb
     throw error;
   });
   if (text === undefined) return;
+
   const line = `Each sync pauses the containers that use ${ids.map(volumeText).join(', ')}. ${text}`;
   if (advice === undefined) return cli.note(line);
   cli.warn(`Warning: ${line}`);
@@ -219,6 +221,7 @@ async function takeOver(cli: Cli, params: VolumeId): Promise<undefined> {
   for (const line of takeoverLines(plan, io.clock.now(), timeOf)) cli.warn(line);
   await warnOfDataBeside(cli, params, plan.to);
   await confirm(cli, `Fail over to the standby copy of ${names} on ${plan.to}?`);
+
   const done = await whileAnswering(cli, 'Checking the standby copy', (limits) =>
     client.call(
       'takeOverVolume',
@@ -227,6 +230,7 @@ async function takeOver(cli: Cli, params: VolumeId): Promise<undefined> {
     ),
   );
   if (isData(cli)) return await printData(cli, done).then(() => undefined);
+
   cli.print(`Failed over ${names} to ${done.to}.`);
   const { users } = await findVolume(cli, volumeText(params));
   for (const { guid } of users)

@@ -33,6 +33,7 @@ export async function rollBackWithData(
     throw new SkepError('InvalidRequest', `--${extra} cannot be used with --data`, {
       hint: `remove --${extra}`,
     });
+
   const query = to === undefined ? {} : { to };
   const plan = await cli.client.call('planUndo', { params: { guid }, query }, { signal: cli.signal });
   const lines = undoLines(plan, cli.io.clock.now());
@@ -46,10 +47,12 @@ export async function rollBackWithData(
     else for (const line of lines) cli.print(line);
     return exitCodes.done;
   }
+
   for (const line of lines) cli.warn(line);
   await confirm(cli, `Roll back ${guid} and its data?`);
   await carryOutUndo(cli, plan, flags.detach === true);
   if (flags.detach === true) return exitCodes.done;
+
   const { desired } = await findLrp(cli, guid);
   const waiting = {
     desired,

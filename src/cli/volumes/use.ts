@@ -45,10 +45,11 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
   const name = volumeText(params);
   const { rows, users, awayHome } = await client.call('listVolumeSets', { params }, { signal });
   if (wanted === undefined) return await list(cli, name, rows).then(() => undefined);
+
   // `skep volume show` writes NAME@SET, and NAME@EPOCH for an old copy.
   const which = wanted.replace(`${name}@`, '');
   const volume = await volumeIfAny(cli, params);
-  const isRetained = (id: string) => volume?.sets.some((one) => one.id === id && one.retainedFor);
+  const isRetained = (id: string) => volume?.sets.some((set) => set.id === id && set.retainedFor);
   const alike = rows.filter(
     ({ id, kind, epoch }) => id === which || (kind === 'aside' && String(epoch) === which && !isRetained(id)),
   );
@@ -57,6 +58,7 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
     const hint = `specify an ID listed by 'skep volume use ${name}'`;
     throw new SkepError('ResourceNotFound', `volume ${name} has no copy ${JSON.stringify(wanted)}`, { hint });
   }
+
   const sentences = [
     `Volume ${name} will switch to: ${set.text}.`,
     rows.some(({ kind }) => kind === 'current') &&
@@ -65,11 +67,13 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
     awayHome !== undefined &&
       `The volume's host, ${awayHome}, is unreachable, and its containers may still be writing to the volume.`,
   ].filter((sentence) => sentence !== false);
+
   // Where no data counts yet, nothing stops and nothing is set aside.
   const isFirst = volume === undefined || (volume.isNew === true && users.length === 0);
   await warnOfDataBeside(cli, params, set.cellId);
   if (set.kind !== 'current')
     for (const warning of rebuildWarnings(volume, 'switching')) cli.warn(`Warning: ${warning}`);
+
   // The server refuses the others, and says why.
   if (set.kind !== 'current' && set.kind !== 'standby' && !isFirst)
     await confirm(cli, sentences.with(-1, `${sentences.at(-1)} Continue?`));

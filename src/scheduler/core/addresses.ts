@@ -49,6 +49,7 @@ export function* addressSteps(state: ClusterState, scope: Looked): Generator<voi
   const changes: AddressChange[] = [];
   const short: ProcessGuid[] = [];
   if (state.corrupt.has(settingsKey)) return { changes, short };
+
   const { serviceRange } = state.settings?.value ?? defaultBrainSettings;
   let pool: Pool | undefined;
   let count = 0;
@@ -58,6 +59,7 @@ export function* addressSteps(state: ClusterState, scope: Looked): Generator<voi
     const before = state.services.get(guid);
     if (state.corrupt.size > 0 && [desiredKey(guid), serviceKey(guid)].some((key) => state.corrupt.has(key)))
       continue;
+
     const lrp = state.desired.get(guid)?.value;
     if (lrp === undefined) {
       if (before !== undefined && !state.actual.has(guid)) changes.push({ guid, before, after: undefined });
@@ -66,6 +68,7 @@ export function* addressSteps(state: ClusterState, scope: Looked): Generator<voi
     if (lrp.removedAt !== undefined || !isService(state, lrp, before, indexes)) continue;
     // Two services with one address come from outside, so a full look is soon enough to notice them.
     if (!scope.all && before !== undefined && hasAll(lrp, before.value)) continue;
+
     pool ??= new Pool(state.services, serviceRange);
     const after = pool.complete(lrp, before?.value);
     if (after === undefined || !hasAll(lrp, after)) short.push(guid);
@@ -140,6 +143,7 @@ class Pool {
     const address = this.#keep(guid, before?.address) ?? this.#take(guid, guid);
     if (address === undefined) return undefined;
     if (lrp.service?.nameInstances !== true) return { v: 1, guid, address };
+
     const instances: string[] = [];
     const count = Math.max(namedCount(lrp), before?.instances?.length ?? 0);
     for (let index = 0; index < count; index++) {

@@ -128,6 +128,7 @@ function rolloutNews(before: Rollout, next: Rollout | undefined): string | undef
   const { kind, by, change } = before;
   if (next === undefined || next.ended !== undefined) return rolloutEnd(before, next);
   if (change === undefined || next.change === undefined) return undefined;
+
   const what = `the ${kind} to version ${change.to} requested by ${by}`;
   const { pause, back } = next.change;
   if (pause?.problem !== undefined && change.pause === undefined) {
@@ -143,11 +144,13 @@ function rolloutEnd({ kind, by, change }: Rollout, next: Rollout | undefined): s
   const target = change === undefined ? '' : ` to version ${change.to}`;
   const what = `the ${kind}${target} requested by ${by}`;
   if (next?.ended === undefined) return `${what} was cancelled because the service was removed`;
+
   const { done, of, problem } = next.ended;
   const count = `${done} of ${of} instances replaced`;
   if (next.change?.back !== undefined) {
     return `rolled back to version ${next.change.from}: ${done} of ${of} instances are running it`;
   }
+
   return problem === undefined
     ? `${what} finished: ${count}`
     : `${what} stopped: ${problem.text}; ${count}, the rest are unchanged`;
@@ -252,6 +255,7 @@ export function unplacedEvents(unplaced: readonly Unplaced[], now: Millis): Clus
       refusal.nearest === undefined
         ? ''
         : `; the closest match is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
+
     // Only an operator can end the wait for a home, so the line says how.
     const ways = refusal.cause?.code === 'volume-home' && nearest === '' ? `; ${refusal.change}` : '';
     const text = `cannot be scheduled: ${refusal.message}${nearest}${ways}`;
@@ -285,10 +289,11 @@ function together(lines: readonly Line[], now: Millis): ClusterEvent[] {
     const { type, guid, text, cellId, cause } = group[0] as Line;
     const indexes = group.flatMap(({ index }) => (index === undefined ? [] : [index]));
     const several = indexes.length > 1 ? `${indexes.length} instances (${rangesText(indexes)}): ` : '';
-    const told = event(type, now, subjectOf(guid, indexes), several + text, cellId);
+    const base = event(type, now, subjectOf(guid, indexes), several + text, cellId);
     const which = indexes.length > 1 && indexes.length <= indexesMax ? { indexes } : {};
+
     return {
-      ...told,
+      ...base,
       ...countOf(indexes),
       ...(cause === undefined ? {} : { cause: { ...cause, ...which } }),
     };

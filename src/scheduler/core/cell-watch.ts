@@ -33,6 +33,7 @@ export function knownFromEvents(state: ClusterState): KnownCells {
     if (type === 'cell.joined') known.set(subject as CellId, undefined);
     if (type === 'cell.lost') known.delete(subject as CellId);
   }
+
   for (const [cellId, { value }] of state.cells) {
     const forgotten = oldest !== undefined && value.registeredAt < oldest;
     if (known.has(cellId) || forgotten) known.set(cellId, value);

@@ -63,11 +63,13 @@ export function convergeIndex(
   const { state } = context;
   if (state.corrupt.size > 0 && slotNames.some((slot) => state.corrupt.has(actualKey(guid, index, slot))))
     return nothing;
+
   const slots: ActualSlots = state.actual.get(guid)?.get(index) ?? {};
   if (desired === undefined) return orphan(context, slots);
   if (!isWanted(desired, index)) {
     return dismiss(context, slots, whyUnwanted(state, slots, desired));
   }
+
   const stored = volumeDecision(context, slots, desired);
   if (stored !== undefined) {
     return {
@@ -76,14 +78,17 @@ export function convergeIndex(
       dueAt: stored.dueAt,
     };
   }
+
   const old = leaving(context, slots, desired);
   // These change the records that all other decisions would read.
   const isAway = slots.evacuating !== undefined && isLost(state, slots.evacuating.value.cellId);
   if (old.decision !== undefined && (isAway || old.decision.kind === 'recover')) return decided(old.decision);
+
   const rest =
     slots.ordinary === undefined ? missing(context, slots, desired, index) : wanted(context, slots, desired);
   // The usual case: no instance is leaving a cell.
   if (slots.evacuating === undefined) return rest;
+
   return together(
     { ...nothing, decisions: old.decision === undefined ? [] : [old.decision], dueAt: old.dueAt },
     stopping(context, slots.evacuating, desired),
@@ -170,6 +175,7 @@ function missing(
     return decided(suspectIsDrained(state, slots) ?? recover(suspect, undefined));
   }
   if (isAwaited(context, suspect?.value)) return nothing;
+
   const { guid, domain } = desired;
   const because = { code: 'missing' } as const;
   const definition = nextDefinition(state, desired, index, suspect?.value);
@@ -191,6 +197,7 @@ function wanted(context: ConvergeContext, slots: ActualSlots, desired: DesiredLr
     const goesOn = suspectIsDrained(state, slots) ?? suspectIsRenewed(state, slots, desired);
     return decided(goesOn ?? recover(suspect, ordinary));
   }
+
   const before = completedBefore(state, ordinary);
   if (before !== undefined) return decided(before);
   switch (lrp.state) {
@@ -227,6 +234,7 @@ function onCell(context: ConvergeContext, slots: ActualSlots, desired: DesiredLr
   if (record.value.retire !== undefined) return stopping(context, record, desired);
   const { decision, dueAt } = drained(context, slots);
   if (decision !== undefined) return decided(decision);
+
   const renewed = renewal(context, slots, desired);
   if (renewed.decision !== undefined) return decided(renewed.decision);
   if (record.value.state === 'CLAIMED') return claimed(context, record, desired);
@@ -242,15 +250,17 @@ function onLostCell(context: ConvergeContext, slots: ActualSlots, suspectIsBack:
   const { cellId: lostCell, retire } = ordinary.value;
   // The order to stop may not have arrived. So an instance that writes to a volume is suspect like any other.
   if (retire !== undefined && writtenAlone(context.state, ordinary.value).length === 0) {
-    const told = andLost({ code: 'told', said: retire.reason }, lostCell);
-    return decided({ kind: 'delete', record: ordinary, because: told, lostCell });
+    const cause = andLost({ code: 'told', said: retire.reason }, lostCell);
+    return decided({ kind: 'delete', record: ordinary, because: cause, lostCell });
   }
+
   const because = { code: 'cell-lost', cellId: lostCell, ...tieOf(context.state, ordinary.value) } as const;
   const isPaused = isAwaited(context, ordinary.value);
   if (suspect === undefined) {
     return decided({ kind: isPaused ? 'suspect' : 'replace', record: ordinary, because, lostCell });
   }
   if (suspectIsBack) return decided(suspectIsDrained(context.state, slots) ?? recover(suspect, ordinary));
+
   // Leases do not all end at the same moment. So the first cells of a storm are replaced on cells that are about to be
   // lost too. Such a claim must go, or its cell would start it when it returns before the cell of the suspect does.
   const waitsElsewhere = ordinary.value.state === 'CLAIMED' && isAwaited(context, suspect.value);
@@ -298,13 +308,15 @@ function claimed({ state, now }: ConvergeContext, record: Actual, desired: Desir
   if (containers.some(({ startTimeoutMs }) => startTimeoutMs === 0) || record.value.retire !== undefined)
     return nothing;
   if (waitsForImage(state, record.value)) return nothing;
+
   // Only the cell knows the start period of the image. An hour covers it.
   const patienceMs = checksPatienceMs(desired, { startPeriodMs: 3_600_000 });
-  const startTimeoutMs = containers.reduce((sum, one) => sum + one.startTimeoutMs, 0);
+  const startTimeoutMs = containers.reduce((sum, container) => sum + container.startTimeoutMs, 0);
   const allowedMs =
     defaults.claimDeadlineMs +
     Math.max(patienceMs, startTimeoutMs > defaults.claimDeadlineMs ? startTimeoutMs : 0);
   if (now - record.value.since <= allowedMs) return nothing;
+
   const minutes = Math.round(allowedMs / 60_000);
   const because = { code: 'not-started', cellId: record.value.cellId, minutes } as const;
   // Its container may write already, so the cell must confirm its end before another one starts.

@@ -55,9 +55,11 @@ export function surplusFailures({ state, now }: Pick<ConvergeContext, 'state' | 
   const { tasksFailed } = state.counts;
   const surplus = tasksFailed.size - defaults.failedTasksMax;
   if (surplus <= 0) return [];
+
   const failed = [...tasksFailed].flatMap((guid) => state.tasks.get(guid) ?? []);
   const ends = Float64Array.from(failed, ({ value }) => endOf(value)).sort();
   const newest = ends[surplus] ?? 0;
+
   return failed.flatMap((task): TaskDecision[] => {
     const isOver = endOf(task.value) < newest && now - endOf(task.value) >= defaults.taskKeptMs;
     return isOver ? [{ kind: 'deleteTask', task, because: { code: 'task-kept' } }] : [];
@@ -70,6 +72,7 @@ function pending({ state, now }: ConvergeContext, task: Versioned<Task>): TaskCo
   if (expiresAt <= now) return { decision: fail(task, 'task-expired'), pending: false };
   if (task.value.inside !== undefined) return pendingInside(state, task, expiresAt);
   if (cellId === undefined) return { pending: true, dueAt: expiresAt };
+
   const elsewhere = (because: MoveCause, lostCell?: CellId): TaskConvergence => ({
     decision: { kind: 'unassignTask', task, because, lostCell },
     pending: false,
@@ -77,6 +80,7 @@ function pending({ state, now }: ConvergeContext, task: Versioned<Task>): TaskCo
   });
   if (isLost(state, cellId)) return elsewhere({ code: 'task-cell-lost', cellId }, cellId);
   if (drainOf(state, cellId) !== undefined) return elsewhere({ code: 'task-cell-drained', cellId });
+
   const closed = task.value.mounts && whyNotOn(state, volumesOf(task.value), cellId);
   if (closed !== undefined) return elsewhere(closed);
   const startBy = updatedAt + defaults.claimDeadlineMs;
@@ -135,6 +139,7 @@ function running({ state, now, paused }: ConvergeContext, task: Versioned<Task>)
     const dueAt = givenUpAt(state, task.value, now);
     return dueAt > now ? { pending: false, dueAt } : { decision: lost(task), pending: false };
   }
+
   const drain = drainOf(state, cellId);
   if (drain === undefined || cellId === undefined) return { pending: false };
   if (cutShort(drain, cellId, now) === undefined) return { pending: false, dueAt: drain.deadlineAt };
@@ -156,8 +161,12 @@ function givenUpAt(
   return member.lostAt === undefined ? now + 1_000 : member.lostAt + runPatienceMs;
 }
 
-function fail(task: Versioned<Task>, code: MoveCode, said?: string): TaskDecision {
-  return { kind: 'failTask', task, because: { code, cellId: task.value.cellId, ...(said && { said }) } };
+function fail(task: Versioned<Task>, code: MoveCode, detail?: string): TaskDecision {
+  return {
+    kind: 'failTask',
+    task,
+    because: { code, cellId: task.value.cellId, ...(detail && { said: detail }) },
+  };
 }
 
 function lost(task: Versioned<Task>): TaskDecision {

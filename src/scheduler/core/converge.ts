@@ -88,6 +88,7 @@ export function* convergeSteps(input: ConvergeInput): Generator<void, ConvergeRe
     const desired = state.desired.get(guid);
     const turns = convergeLrp(context, guid, desired, into);
     if (turns === undefined) continue;
+
     const indexes = marked.has(wholeLrp) ? everyIndex(state, guid, desired?.value) : withTurns(marked, turns);
     for (const index of indexes) {
       looked += 1;
@@ -99,6 +100,7 @@ export function* convergeSteps(input: ConvergeInput): Generator<void, ConvergeRe
       );
     }
   }
+
   for (const guid of scope.all ? state.tasks.keys() : scope.tasks) convergeOneTask(context, guid, into);
   for (const cellId of scope.all ? state.cellSpecs.keys() : scope.cells) convergeCell(state, cellId, into);
   return into;
@@ -157,20 +159,24 @@ function convergeLrp(
   const { state } = context;
   // If the definition cannot be read, nobody knows what should run, so nothing is touched.
   if (desired === undefined && state.corrupt.has(desiredKey(guid))) return undefined;
+
   const assigned = desired && stepEveryCell(state, desired);
   if (assigned !== undefined) {
     into.decisions.push(assigned);
     return undefined;
   }
+
   const rollout = stepRollout(state, guid, context.now);
   if (rollout.decision !== undefined) {
     // When this is written, the whole LRP is looked at again.
     into.decisions.push(rollout.decision);
     return undefined;
   }
+
   if (rollout.dueAt !== undefined) {
     into.due.push({ at: rollout.dueAt, what: { kind: 'index', guid, index: wholeLrp } });
   }
+
   const removedAt = desired?.value.removedAt;
   if (desired !== undefined && removedAt !== undefined && !state.actual.has(guid)) {
     if (isEndingStrays(context, guid, removedAt)) return undefined;
@@ -208,7 +214,7 @@ function convergeOneIndex(
 function asRenewal(state: ClusterState, work: LrpWork): LrpWork {
   const { guid, index } = work;
   const { suspect, evacuating } = state.actual.get(guid)?.get(index) ?? {};
-  const turn = state.rollouts.get(guid)?.value.turns.find((one) => one.index === index);
+  const turn = state.rollouts.get(guid)?.value.turns.find((turn) => turn.index === index);
   const ownsRoom = (suspect ?? evacuating) === undefined && turn !== undefined && turn.hadNone !== true;
   return { ...work, isRenewal: true, ...(ownsRoom ? { ownsRoom } : {}) };
 }

@@ -14,7 +14,7 @@ const recordsOf = ({ actual }: ClusterState, guid: ProcessGuid): Actual[] =>
 
 function servicesBeside({ applications, desired }: ClusterState, guid: ProcessGuid) {
   const all = applications.get(desired.get(guid)?.value.domain ?? '')?.value.services ?? [];
-  return { all, own: all.find((one) => one.guid === guid) };
+  return { all, own: all.find((service) => service.guid === guid) };
 }
 
 /** When a crashed instance starts because a service that it depends on is ready again. Infinity: there is no such time. */
@@ -29,7 +29,7 @@ export function earlyStartOf(
     .filter(({ name }) => own?.needs.includes(name))
     .map(({ guid }) => {
       const [first] = recordsOf(state, guid)
-        .filter((one) => isReady(one.value))
+        .filter((instance) => isReady(instance.value))
         .sort((a, b) => a.revision - b.revision);
       if (first === undefined) return Infinity;
       if (first.revision > revision) return 0;
@@ -45,6 +45,6 @@ export function crashedDependants(state: ClusterState, guid: ProcessGuid): Actua
   const { all, own } = servicesBeside(state, guid);
   return all
     .filter(({ needs }) => own !== undefined && needs.includes(own.name))
-    .flatMap((one) => recordsOf(state, one.guid))
+    .flatMap((service) => recordsOf(state, service.guid))
     .flatMap(({ value }) => (value.state === 'CRASHED' ? value : []));
 }

@@ -76,12 +76,14 @@ export function drained({ state, now, turns }: DrainContext, slots: ActualSlots)
   const record = slots.ordinary;
   const cellId = record?.value.cellId;
   if (record === undefined || cellId === undefined || record.value.retire !== undefined) return {};
+
   const drain = drainOf(state, cellId);
   // What belongs to the cell stops last: every-cell.ts.
   if (drain === undefined || state.everyCellLrps.has(record.value.guid)) return {};
   // The drain waits for it as for a task.
   if (runsOnce(state, record.value) && cutShort(drain, cellId, now) === undefined)
     return { dueAt: drain.deadlineAt };
+
   const drainedBy = state.cellSpecs.get(cellId);
   const because = { code: 'drained', cellId, ...tieOf(state, record.value) } as const;
   const cut = cutShort(drain, cellId, now);

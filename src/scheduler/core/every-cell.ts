@@ -34,10 +34,10 @@ interface Judge {
 /** The cell of each index from now on. An index gets another cell only after it was free. */
 export function nextCells(before: Cells, { keeps, takers, isFree }: Judge): (CellId | null)[] {
   const cells = before.map((cellId, index) => (cellId !== null && keeps(cellId, index) ? cellId : null));
-  const held = new Set(cells);
+  const assigned = new Set(cells);
   let index = 0;
   for (const cellId of takers) {
-    if (held.has(cellId)) continue;
+    if (assigned.has(cellId)) continue;
     while ((cells[index] ?? null) !== null || !isFree(index)) index += 1;
     while (cells.length <= index) cells.push(null);
     cells[index] = cellId;
@@ -55,7 +55,7 @@ export function stepEveryCell(
   if (lrp.everyCell !== true || lrp.removedAt !== undefined) return undefined;
   const { guid, cells: before = cellsSoFar(state, lrp) } = lrp;
   const fit = fitOf(state, lrp);
-  const held = new Set(before);
+  const assigned = new Set(before);
   const actual = state.actual.get(guid);
   const cells = nextCells(before, {
     keeps(cellId, index) {
@@ -65,7 +65,7 @@ export function stepEveryCell(
       return fit.byRules(presence) && (hasContainer(actual?.get(index)) || fit.byNeighbours(presence));
     },
     takers: [...state.cells.values()]
-      .filter(({ value }) => !held.has(value.cellId) && takesNew(state, value.cellId))
+      .filter(({ value }) => !assigned.has(value.cellId) && takesNew(state, value.cellId))
       .filter(({ value }) => fit.byRules(value) && fit.byNeighbours(value))
       .map(({ value }) => value.cellId)
       .sort(),
@@ -94,6 +94,7 @@ function cellsSoFar(state: ClusterState, { guid }: DesiredLrp): Cells {
     return cellId === undefined ? [] : [{ index, cellId, serves: ordinary?.value.routable === true }];
   });
   placed.sort((a, b) => Number(b.serves) - Number(a.serves) || a.index - b.index);
+
   const chosen = new Map<CellId, number>();
   for (const { index, cellId } of placed) if (!chosen.has(cellId)) chosen.set(cellId, index);
   const cells: (CellId | null)[] = Array(Math.max(0, ...[...chosen.values()].map((index) => index + 1))).fill(
@@ -128,6 +129,7 @@ function fitOf(state: ClusterState, lrp: DesiredLrp): Fit {
   };
   const fixed = fixedFilters.filter((filter) => filter.applies(work));
   const live = liveFilters.filter((filter) => filter.applies(work));
+
   return {
     byRules: (presence) => passes(fixed, presence),
     byNeighbours: (presence) => live.length === 0 || passes(live, presence),

@@ -199,6 +199,7 @@ export function replacement(lost: ActualLrp, now: Millis, epoch: string): Actual
   const fresh = withDefinition({ ...newActualLrp(key, now, epoch), ...kept }, lost.definition ?? 1);
   const ranLong = lost.state === 'RUNNING' && now - lost.since > defaults.crashResetAfterMs;
   if (ranLong || lost.crashCount === 0) return fresh;
+
   return {
     ...fresh,
     crashCount: lost.crashCount,

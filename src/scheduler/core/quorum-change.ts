@@ -40,8 +40,9 @@ const done = (outcome: string): ChangeMove => ({ do: 'end', isDone: true, outcom
 
 function addMove({ change, members, hosts, now }: ChangeInput): ChangeMove {
   const { server } = change;
-  const member = members.find((one) => one.server === server);
+  const member = members.find((member) => member.server === server);
   if (member !== undefined && !member.isLearner && member.isReachable) return done('it is a voting member');
+
   const host = hosts.find(({ name }) => name === server);
   if (now - change.at >= defaults.serverChangeDeadlineMs) {
     if (member?.isLearner === true) return { do: 'remove' };
@@ -57,10 +58,11 @@ function addMove({ change, members, hosts, now }: ChangeInput): ChangeMove {
 
 function removeMove({ change, members, now }: ChangeInput): ChangeMove {
   const { server } = change;
-  const member = members.find((one) => one.server === server);
+  const member = members.find((member) => member.server === server);
   if (member === undefined) return done('it is no longer a server');
   if (change.by === automatic && member.isReachable) return failed('the server is responding again');
   if (member.isLearner) return { do: 'remove' };
+
   const voters = members.filter(({ isLearner }) => !isLearner);
   const { isSafe, left, reachable, needed } = withoutVoter(voters, server);
   const why = `${reachable} of the ${left} other servers are responding, but ${needed} are required`;

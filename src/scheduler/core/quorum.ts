@@ -76,6 +76,7 @@ export function planQuorum(given: QuorumInput): Quorum {
   const { next: _next, awaited: _awaited, ...before } = given.record;
   const kept = { ...before, silentSince, passedOver: stillPassedOver(before, now), ...stillAwaited(given) };
   if (kept.change !== undefined) return kept;
+
   const input = { ...given, record: kept };
   const step = input.settings.autoServers ? nextStep(input) : undefined;
   if (step === undefined) return kept;
@@ -107,6 +108,7 @@ function nextStep(input: QuorumInput): Step | Wait | undefined {
   const reachable = voters.filter(({ isReachable }) => isReachable).length;
   // Without a majority nothing can be written. Whoever gets here anyway has an old list.
   if (reachable < majorityOf(voters.length)) return undefined;
+
   const learner = input.members.find(({ isLearner }) => isLearner);
   if (learner !== undefined) return aboutLearner(learner, input);
   const lost = longestSilent(voters, silentSince);
@@ -162,6 +164,7 @@ function aboutLost(
       change: { kind: 'remove', server, reason },
     };
   }
+
   const [heir] = candidates(input);
   if (heir === undefined) return { text: `${server} is unresponsive, and no other host can become a server` };
   const reason = `unresponsive for ${minutes}; ${heir.name} replaces it`;
@@ -183,10 +186,12 @@ function aboutGrowth(voters: readonly MemberView[], input: QuorumInput): Step | 
     const more = `${missing} more ${missing === 1 ? 'host' : 'hosts'} that can be a server${input.mesh ? ' without a relay' : ''}`;
     return { text: `${voters.length} of ${wantedServers} servers: waiting for ${more}` };
   }
+
   const last = missing === 1 ? first : (second ?? first);
   const together = voters.length + missing;
   const settledAt = Math.max(first.seenSince, last.seenSince) + defaults.serverSettleMs;
   const becomes = `${first.name} becomes a server`;
+
   return {
     at: Math.max(settledAt, awaited?.until ?? 0),
     text:
@@ -226,12 +231,14 @@ function candidates({ hosts, members, record, mesh }: QuorumInput): HostView[] {
   for (const { name, zone } of hosts) {
     if (servers.has(name)) perZone.set(zone, (perZone.get(zone) ?? 0) + 1);
   }
+
   const living = members.filter(({ isReachable }) => isReachable);
   const distance = ({ name }: HostView): number => {
     const trips = living.map(({ server }) => (mesh ? (mesh.directMs(name, server) ?? Infinity) : 0));
     return Math.floor(Math.max(0, ...trips) / nearMs);
   };
   const isHidden = ({ name }: HostView): number => Number(mesh?.hasEndpoint(name) === false);
+
   return hosts
     .filter((host) => {
       const { name, canServe, serves, isCordoned } = host;

@@ -30,6 +30,7 @@ export function stepRebalance(state: ClusterState, now: Millis): Decision[] {
     if (stage !== 'over') kept.push(move);
     if (stage === 'waits') waiting.push(move);
   }
+
   const free = movingMax - (kept.length - waiting.length);
   const begun = waiting.slice(0, Math.max(0, free)).flatMap((move) => begin(state, move));
   if (kept.length === record.value.moves.length) return begun;

@@ -187,6 +187,7 @@ function tryMove(search: Search, from: CellId, guid: ProcessGuid, enough: (gain:
     return false;
   // The instance came after the cell was read.
   if (!source.instancesByProcess.has(guid)) return false;
+
   search.triesLeft -= 1;
   const without = withoutInstance(source, work);
   // Cells that would not help stay in the list, because they count for how the LRP is spread.
@@ -206,9 +207,11 @@ function tryMove(search: Search, from: CellId, guid: ProcessGuid, enough: (gain:
     else if (cell.instancesByProcess.has(guid)) shown.push({ ...cell, unusable: 'would not be better' });
   }
   if (!anyImproves) return false;
+
   const to = auction(shown, [work], options).placements[0]?.cellId;
   const target = to === undefined ? undefined : cells.get(to);
   if (to === undefined || target === undefined) return false;
+
   candidates.pop();
   cells.set(from, without);
   cells.set(to, withWork(target, [work], 0));

@@ -106,6 +106,7 @@ function turnsTouched(touched: Touched, state: ClusterState): Set<CellId> {
     if (touched.assignments.has(cellId)) cells.add(cellId);
   }
   if (drained.size === 0) return cells;
+
   for (const [guid, indexes] of touched.lrps) {
     const records = state.actual.get(guid);
     for (const index of indexes) {

@@ -53,6 +53,7 @@ export function nextRoster(state: ClusterState, now: Millis): Roster | undefined
     if (!isForgotten) cells[cellId] = after;
     isChanged ||= isForgotten || after !== member;
   }
+
   for (const [cellId, { value }] of state.cells) {
     if (before?.cells[cellId] !== undefined) continue;
     cells[cellId] = traitsOf(value);
@@ -76,6 +77,7 @@ function there(
   const isExpected = isAwaited(member) && !hasWaited(member, now);
   if (member.lostAt !== undefined && wasPaused && !isExpected) return { ...member, backAt: now };
   if (member.backAt !== undefined && now - member.backAt <= defaults.presenceTtlMs) return member;
+
   const presence = state.cells.get(cellId)?.value;
   const traits = presence === undefined ? keptTraits(member) : traitsOf(presence);
   const isSame =
@@ -132,6 +134,7 @@ export function stormEvents(before: Roster | undefined, after: Roster, now: Mill
     }
     known.delete(storm.zone);
   }
+
   for (const { zone } of known.values()) {
     const text = `the outage in zone ${zone} is over: replacing the instances that did not recover`;
     events.push(event('brain.storm', now, zone, text));

@@ -30,9 +30,9 @@ export function admitMounts<T extends Mounting>(
   made: readonly Volume[] = [],
 ): T {
   const { domain, everyCell, sidecars } = work;
-  const admitted = sidecars?.map((one) => {
-    const { mounts: _asked, ...rest } = one;
-    const { mounts } = admitOwnMounts(state, { ...one, domain, everyCell }, made);
+  const admitted = sidecars?.map((sidecar) => {
+    const { mounts: _asked, ...rest } = sidecar;
+    const { mounts } = admitOwnMounts(state, { ...sidecar, domain, everyCell }, made);
     return { ...rest, ...(mounts && { mounts }) };
   });
   return admitOwnMounts(state, admitted ? { ...work, sidecars: admitted } : work, made);
@@ -89,6 +89,7 @@ function deviceOf({ driver }: Volume): string | undefined {
     return options.length === 0 ? undefined : JSON.stringify([driver.name, options]);
   }
   if (device === undefined || type === 'tmpfs') return undefined;
+
   const address = /(?:^|,)addr=([^,]+)/.exec(o)?.[1] ?? '';
   // `device=nas:/shop` and `o=addr=nas,device=:/shop` are the same.
   const [, host, path = ''] = /^(?:([^/]*):)?(.*)$/s.exec(device) ?? [];
@@ -205,6 +206,7 @@ export function startingEmpty(volume: Volume): Volume {
         field: 'empty',
       },
     );
+
   throw new SkepError('ResourceExists', `volume ${text} already contains data`, {
     hint: `to keep the data under another name: skep volume rename ${text} NAME`,
   });
@@ -225,6 +227,7 @@ function refuseBadDriver({ driver, home }: Pick<Volume, 'driver' | 'home'>): voi
       `for example ${example}. Volumes on a host's own disk do not need a driver`,
     );
   }
+
   const source = boundDirectory({ driver })?.source;
   if (source !== undefined && !/^\/(?!(.*\/)?\.\.?(\/|$))/.test(source)) {
     throw refuse(

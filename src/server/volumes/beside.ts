@@ -27,7 +27,9 @@ export async function dataBeside(
   const { state } = context.replica;
   const ofLrps = lrpsMounting(state, volumes).map(async (lrp) => {
     const follows = (index: number): boolean =>
-      volumesOf(lrp, { index, cellId: home }).some((use) => volumes.some((one) => isSameVolume(one, use)));
+      volumesOf(lrp, { index, cellId: home }).some((use) =>
+        volumes.some((volume) => isSameVolume(volume, use)),
+      );
     return [...placesOnCells(state, lrp), ...(await keptPlaces(context, lrp, signal))]
       .filter(({ cellId, index }) => cellId === home && follows(index))
       .map((place) => ({

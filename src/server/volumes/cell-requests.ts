@@ -137,7 +137,7 @@ function recordSnapshot(
 ): { volume: Volume; dropped: DataSet[] } {
   if (typeof snapshot !== 'object') return { volume, dropped: [] };
   const { id } = snapshot;
-  if (id === volume.data || volume.sets.some((one) => one.id === id)) return { volume, dropped: [] };
+  if (id === volume.data || volume.sets.some((set) => set.id === id)) return { volume, dropped: [] };
 
   const at = Math.min(snapshot.at, clock.now());
   const set = { id, kind: 'snapshot', cellId, epoch: volume.epoch, at, before } as const;
@@ -198,7 +198,7 @@ function admitInstance(
   const slots = state.actual.get(user.guid)?.get(user.index);
   const actual = [slots?.ordinary, slots?.suspect, slots?.evacuating]
     .map((record) => record?.value)
-    .find((one) => one?.instanceGuid === user.instanceGuid && one.cellId === cellId);
+    .find((record) => record?.instanceGuid === user.instanceGuid && record.cellId === cellId);
   const lrp = actual && lrpOf(state, actual);
   if (actual === undefined || lrp === undefined)
     throw notNow(`the instance is not assigned to host ${cellId}`);
@@ -278,7 +278,7 @@ function withSize(volume: Volume, { id, cellId }: Pick<DataSet, 'id' | 'cellId'>
   if (volume.home === cellId && volume.data === id)
     return hasDrifted(volume.bytes, bytes) ? { ...volume, bytes } : volume;
 
-  const set = volume.sets.find((one) => one.id === id && one.cellId === cellId && one.bytes === undefined);
+  const set = volume.sets.find((set) => set.id === id && set.cellId === cellId && set.bytes === undefined);
   if (set === undefined) return volume;
   return { ...volume, sets: volume.sets.with(volume.sets.indexOf(set), { ...set, bytes }) };
 }

@@ -26,7 +26,7 @@ export function volumesFor(
   const discards = [...(state.volumes.discards.get(cellId)?.values() ?? [])];
   return {
     records: [...volumes].map((volume) => toldOf(volume, cellId)),
-    discards: discards.map(({ value: { v: _v, cellId: _cell, at: _at, ...told } }) => told),
+    discards: discards.map(({ value: { v: _v, cellId: _cell, at: _at, ...fields } }) => fields),
   };
 }
 
@@ -40,6 +40,7 @@ function toldOf(volume: Volume, cellId: CellId): AssignedVolume {
   ];
   const pair = failover?.pair;
   const isPaired = pair?.home.cellId === cellId || pair?.standby.cellId === cellId;
+
   return {
     domain,
     name,

@@ -37,6 +37,7 @@ export function requireHomeWithData(state: ClusterState, volume: Volume): CellId
   if (home === undefined || isNew === true)
     throw refusal(`volume ${text} has no data yet`, 'try again after a container has mounted the volume');
   if (hasSet(state, { cellId: home, id: data })) return home;
+
   const copy = standbyCopyOf(volume);
   const hint =
     copy && hasSet(state, copy)
@@ -70,9 +71,9 @@ const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell
   if (volume.job?.kind === 'move' && volume.job.to === to)
     return { job: volume.job.id, from: volume.job.from, volumes };
 
-  for (const one of all) refuseFixed(state, one);
-  for (const one of all) refuseLaterState(state, one);
-  for (const one of all) refuseOutsideWriters(state, one);
+  for (const volume of all) refuseFixed(state, volume);
+  for (const volume of all) refuseLaterState(state, volume);
+  for (const volume of all) refuseOutsideWriters(state, volume);
   requireCell(state, to);
   if (volume.home === to) throw new SkepError('ResourceExists', `volume ${volumes[0]} is already on ${to}`);
   const from = requireHomeWithData(state, volume);
@@ -99,17 +100,17 @@ export async function startMove(
   } as const;
 
   await changeVolumes(context, call, volumes, {
-    change(one) {
-      const from = requireHomeWithData(context.replica.state, one);
-      const seen = volumes.find((volume) => volume.id === one.id);
-      if (seen?.home === from) return withJob(one, { ...job, ...moveOf(seen), from });
-      throw new SkepError('ResourceConflict', `volume ${volumeText(one)} has just moved to ${from}`, {
+    change(stored) {
+      const from = requireHomeWithData(context.replica.state, stored);
+      const seen = volumes.find((volume) => volume.id === stored.id);
+      if (seen?.home === from) return withJob(stored, { ...job, ...moveOf(seen), from });
+      throw new SkepError('ResourceConflict', `volume ${volumeText(stored)} has just moved to ${from}`, {
         hint: 'try again',
       });
     },
-    line: (one) => ({
+    line: (stored) => ({
       type: 'volume.changed',
-      message: `requested a move from ${one.home} to ${moveOf(one).to}`,
+      message: `requested a move from ${stored.home} to ${moveOf(stored).to}`,
     }),
   });
   return id;
@@ -119,7 +120,8 @@ export async function startMove(
 const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, call) => {
   await currentState(context, call.signal);
   const [volume] = await changeVolumes(context, call, [params], {
-    change: (one) => letBeginEmpty(one, call.actor, context.clock.now()) ?? cancelJob(one, call.actor),
+    change: (stored) =>
+      letBeginEmpty(stored, call.actor, context.clock.now()) ?? cancelJob(stored, call.actor),
     line: ({ job }) => ({
       type: 'volume.changed',
       message:
@@ -184,8 +186,9 @@ const planStandby: Handler<'planStandby'> = async (context, { body }, call) => {
     const fresh = body.volumes.find((id) => volumeOf(state, id) === undefined);
     return fresh === undefined ? {} : pauseOutlook({ volume: volumeText(fresh), limitMs });
   }
+
   const [, ...kin] = togetherWith(state, first);
-  const more = others.filter((one) => one !== first && !kin.includes(one));
+  const more = others.filter((volume) => volume !== first && !kin.includes(volume));
   return pauseOutlook(pauseFacts(state, [first, ...kin, ...more], limitMs));
 };
 
@@ -193,7 +196,7 @@ const setStandby: Handler<'setStandby'> = async (context, { params, body: { now,
   const state = await currentState(context, call.signal);
   const volume = existingVolume(state, params);
   const all = togetherWith(state, volume);
-  for (const one of all) refuseFixed(state, one);
+  for (const volume of all) refuseFixed(state, volume);
   if (now === true && isMirrored(volume))
     throw refusal(
       `volume ${volumeText(volume)} has a mirror, which syncs continuously`,
@@ -228,13 +231,13 @@ const setStandby: Handler<'setStandby'> = async (context, { params, body: { now,
       : undefined;
 
   await changeVolumes(context, call, all, {
-    change(one) {
-      const next = withStandby(one, setting, since);
-      if (job !== undefined) requireHomeWithData(state, one);
+    change(stored) {
+      const next = withStandby(stored, setting, since);
+      if (job !== undefined) requireHomeWithData(state, stored);
       return job === undefined ? next : withJob(next, job);
     },
-    line: (one) =>
-      withStandby(one, setting, since) === one
+    line: (stored) =>
+      withStandby(stored, setting, since) === stored
         ? undefined
         : { type: 'volume.changed', message: onText(setting) },
   });
@@ -245,16 +248,16 @@ const removeStandby: Handler<'removeStandby'> = async (context, { params }, call
   const state = await latestState(context, call.signal);
   const all = togetherWith(state, existingVolume(state, params));
   await changeVolumes(context, call, all, {
-    change(one) {
-      if (one.failover !== undefined)
+    change(stored) {
+      if (stored.failover !== undefined)
         throw refusal(
-          `volume ${volumeText(one)} needs its standby copy for automatic failover`,
-          `disable failover first: skep volume failover ${volumeText(one)} off`,
+          `volume ${volumeText(stored)} needs its standby copy for automatic failover`,
+          `disable failover first: skep volume failover ${volumeText(stored)} off`,
         );
 
       // The copy may be all that is left.
-      if (standbyCopyOf(one) !== undefined) requireHomeWithData(state, one);
-      return withStandby(one, false, context.clock.now());
+      if (standbyCopyOf(stored) !== undefined) requireHomeWithData(state, stored);
+      return withStandby(stored, false, context.clock.now());
     },
     line: { type: 'volume.changed', message: 'standby copy disabled' },
   });

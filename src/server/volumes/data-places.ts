@@ -41,7 +41,7 @@ export function possibleCells(state: ClusterState, work: Placed): string[] {
     const labels = cellLabels(presence, state.cellSpecs.get(presence.cellId)?.value);
     const cell = { ...presence, labels, isServer: presence.serving?.is };
     const allows = paths.every((path) => hostMountRefusal(path, presence.hostMounts) === undefined);
-    return allows && constraints.every((one) => meets(cell, one)) ? presence.cellId : [];
+    return allows && constraints.every((constraint) => meets(cell, constraint)) ? presence.cellId : [];
   });
 }
 
@@ -112,7 +112,8 @@ export function placesOnCells(state: ClusterState, lrp: DesiredLrpSpec): Instanc
 export const hasDirectoryOn = (state: ClusterState, guid: ProcessGuid, cellId: string): boolean => {
   const lrp = state.desired.get(guid)?.value;
   return (
-    (lrp && placesOnCells(state, lrp))?.some((one) => one.kind === 'host' && one.cellId === cellId) === true
+    (lrp && placesOnCells(state, lrp))?.some((place) => place.kind === 'host' && place.cellId === cellId) ===
+    true
   );
 };
 
@@ -130,7 +131,7 @@ function returnsTo(state: ClusterState, next: DesiredLrpSpec, { cellId, index }:
   if (!staysByRecord || namedCell(state, next, index) !== undefined)
     return onlyCell(state, next, index) === cellId;
   // A sticky instance waits for a cell that is away.
-  return !state.cells.has(cellId as CellId) || possibleCells(state, next).some((one) => one === cellId);
+  return !state.cells.has(cellId as CellId) || possibleCells(state, next).some((host) => host === cellId);
 }
 
 /** A renamed volume is the same data. */
@@ -155,7 +156,7 @@ export function mountedDataLeft(state: ClusterState, before: DesiredLrpSpec, nex
   const unmounted = mountsLeft(withNewNames(state, before), next);
   const elsewhere = (next.instances === 0 ? [] : placesOnCells(state, before))
     .filter((place) => place.kind === 'host' && !returnsTo(state, next, place))
-    .filter((place) => !unmounted.some((one) => pathIn(one) === pathIn(place)));
+    .filter((place) => !unmounted.some((candidate) => pathIn(candidate) === pathIn(place)));
   const sentences = [
     ...unmounted.map((place) => `${next.guid} no longer mounts ${placeText(place)} at ${pathIn(place)}`),
     ...elsewhere.map(

@@ -17,8 +17,10 @@ export const plainName = ({ domain, name }: VolumeId): string =>
 
 /** The entry `data` also stands for `data.0` and `data.host-a`. */
 export const entryOf = (entries: readonly ApplicationVolume[], name: string): ApplicationVolume | undefined =>
-  entries.find((one) => one.name === name) ??
-  entries.filter((one) => name.startsWith(`${one.name}.`)).sort((a, b) => b.name.length - a.name.length)[0];
+  entries.find((entry) => entry.name === name) ??
+  entries
+    .filter((entry) => name.startsWith(`${entry.name}.`))
+    .sort((a, b) => b.name.length - a.name.length)[0];
 
 /** With the suffix of its instance. Undefined: it has no name in Docker, as an unnamed volume or a directory. */
 export const nameByEntry = ({ adopt, name: stem }: ApplicationVolume, name: string): string | undefined =>

@@ -43,13 +43,13 @@ export function syncPartners(state: ClusterState, volume: Volume, now: Millis): 
   );
 
   // A volume that could not fail over alone would block the whole group.
-  const isReady = (one: Volume): boolean =>
+  const isReady = (volume: Volume): boolean =>
     host !== undefined &&
-    failoverTarget(state, one) === host &&
-    (one.job ?? periodicSyncOf(one)?.failed ?? whyUnfit(state, one)) === undefined;
+    failoverTarget(state, volume) === host &&
+    (volume.job ?? periodicSyncOf(volume)?.failed ?? whyUnfit(state, volume)) === undefined;
   const ready = sets.filter((set) => fellowsOf(set, sets).length > 0 || set.every(isReady));
 
-  const partners = ready.filter((set) => !set.some((one) => isBackingOff(one, ready.flat(), now)));
+  const partners = ready.filter((set) => !set.some((volume) => isBackingOff(volume, ready.flat(), now)));
   return partners.length > 1 && partners[0]?.[0] === volume ? partners : [];
 }
 
@@ -90,7 +90,7 @@ export function dropBlockingMember(state: ClusterState, volume: Volume, now: Mil
 
   const [own, ...others] = groupCandidates(state, volume);
   const fellows = own ? fellowsOf(own, others).flat() : [];
-  if (!fellows.some((one) => (one.job ?? whyUnfit(state, one)) === undefined)) return undefined;
+  if (!fellows.some((volume) => (volume.job ?? whyUnfit(state, volume)) === undefined)) return undefined;
 
   const group = [volume, ...fellows];
   const isOverdue = job !== undefined && now >= waitsUntil(group);

@@ -59,6 +59,7 @@ const createVolume: Handler<'createVolume'> = async (context, { params, body }, 
     const ensured = ensureVolume(before, { ...params, ...body }, now, () => randomName(context.rng));
     const volume = body.empty === true ? startingEmpty(ensured) : ensured;
     if (volume === before) return { result: { volume, isNew: false } };
+
     if (body.home !== undefined) refuseHome(state, body.home);
     const how = body.driver ? ` with driver ${body.driver.name}` : body.home ? ` on ${body.home}` : '';
     const line = {
@@ -80,6 +81,7 @@ function refuseHome(state: ClusterState, cellId: CellId): void {
     ? 'it is drained'
     : (volumeDisk?.problem ?? (isFull(volumeDisk) ? 'its disk is full' : undefined));
   if (why === undefined) return;
+
   throw new SkepError('InsufficientResources', `host ${cellId} is not accepting new volumes: ${why}`, {
     field: 'home',
     hint: 'choose another host, or remove --host',

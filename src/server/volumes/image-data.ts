@@ -55,11 +55,11 @@ export async function directoriesAtStake(
   if (lrp.completes === 'must') return [];
 
   const all = instancesOf(state, lrp.guid);
-  const running = all.filter((one) => one.state === 'RUNNING');
+  const running = all.filter((instance) => instance.state === 'RUNNING');
   const isSafe = (path: string): boolean =>
     running.length > 0 &&
-    running.every((one) =>
-      [...directoriesAt(one, 'volume'), ...directoriesAt(one, 'joining')].includes(path),
+    running.every((instance) =>
+      [...directoriesAt(instance, 'volume'), ...directoriesAt(instance, 'joining')].includes(path),
     );
 
   const places = [...placesOnCells(state, lrp), ...(await keptPlaces(context, lrp, signal))];
@@ -85,7 +85,7 @@ export async function directoriesWithData(
   const answers = await Promise.all(
     running.map(([cellId, image]) => context.images.held([cellId], image, signal)),
   );
-  const images = answers.flatMap((held) => [...held.values()].flatMap((image) => image ?? []));
+  const images = answers.flatMap((byHost) => [...byHost.values()].flatMap((image) => image ?? []));
   if (running.length > 0 && images.length === 0) {
     throw new SkepError(
       'Unavailable',
@@ -140,6 +140,7 @@ export function leavingNotes(
     const lrp = record?.state === 'RUNNING' ? lrpOf(state, record) : undefined;
     const places = lrp === undefined ? [] : localPlaces(state, lrp, record);
     const { image, host = [] } = Object.groupBy(places, ({ kind }) => kind);
+
     return [
       ...(image === undefined ? [] : [leavesText(guid, image.map(pathIn))]),
       ...host
@@ -161,7 +162,7 @@ export function imageDataNotes(state: ClusterState): string[] {
   const byLrp = Map.groupBy(withImageData(state), ({ guid }) => guid);
   const notes = [...byLrp].flatMap(([guid, all]) => {
     const at = (place: 'container' | 'joining') => [
-      ...new Set(all.flatMap((one) => directoriesAt(one, place))),
+      ...new Set(all.flatMap((instance) => directoriesAt(instance, place))),
     ];
     return [
       ...(at('container').length > 0 ? [unkeptText(guid, at('container'))] : []),
@@ -176,6 +177,7 @@ export function imageDataNotes(state: ClusterState): string[] {
     keptData ? `${keptData.newest} on ${cellId}${andMore(keptData.count - 1)}` : [],
   );
   const ofCells = `${kept.slice(0, shownMax).join('; ')}${kept.length > shownMax ? '; …' : ''}`;
+
   return [
     ...notes.sort().slice(0, shownMax),
     ...(notes.length > shownMax ? [more] : []),
@@ -196,6 +198,7 @@ function foldersBelow(state: ClusterState, volume: Volume) {
       const uses = volumesOf(lrp, actual).filter((use) => isSameVolume(use, volume));
       const mountAbove = ({ sidecar, path }: ImageDirectories[number]) =>
         volumeAbove(containerOf(lrp, sidecar), path);
+
       return (actual.imageData?.folders ?? [])
         .filter((folder) => uses.some(({ mount }) => mount.readOnly !== true && mount === mountAbove(folder)))
         .map((folder) => {
@@ -225,6 +228,7 @@ export function outsideProblems(state: ClusterState, volume: Volume): VolumeProb
   if ((volume.backup ?? volume.standby) === undefined) return [];
   const outside = directoryOutside(state, volume);
   if (outside === undefined) return [];
+
   const { of, path, place } = outside;
   const text = `its backups and copies do not include ${of}'s anonymous volume at ${path}`;
   const hint =

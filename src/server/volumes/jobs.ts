@@ -82,6 +82,7 @@ class Driver {
     const { replica, clock, log } = this.#context;
     for (const job of this.#running.values()) job.look();
     this.#startWaiting();
+
     let nextAt = Infinity;
     for (const volume of longestIdleFirst(replica.state)) {
       if (this.#term.call.signal.aborted) break;
@@ -127,7 +128,7 @@ class Driver {
       const note = kind.note?.(replica.state, volume, now);
       if (note !== undefined) {
         await changeVolumes(this.#context, this.#term.call, [volume], {
-          change: (one) => kind.note?.(replica.state, one, now)?.volume ?? one,
+          change: (stored) => kind.note?.(replica.state, stored, now)?.volume ?? stored,
           line: note.line,
         });
         return now;
@@ -137,12 +138,13 @@ class Driver {
       if (due !== undefined && due.at < (first?.due.at ?? Infinity)) first = { kind, due };
     }
     if (first === undefined || first.due.at > now) return first?.due.at ?? Infinity;
+
     const { volumes = [volume] } = first.due;
     if (volumes.some(({ job }) => job !== undefined)) return Infinity;
     const job = { ...first.due.job, id: randomName(rng), since: now, volumes: volumes.length } as VolumeJob;
-    const change = (one: Volume): Volume => {
-      const isAsSeen = volumes.some(({ id, epoch }) => id === one.id && epoch === one.epoch);
-      if (isAsSeen && one.job === undefined) return { ...one, job };
+    const change = (stored: Volume): Volume => {
+      const isAsSeen = volumes.some(({ id, epoch }) => id === stored.id && epoch === stored.epoch);
+      if (isAsSeen && stored.job === undefined) return { ...stored, job };
       throw new SkepError('ResourceConflict', 'the volume was modified concurrently');
     };
     const [begun, ...others] = await changeVolumes(this.#context, this.#term.call, volumes, { change });
@@ -176,6 +178,7 @@ class Driver {
     } catch (error) {
       reason = running.signal.aborted ? running.signal.reason : error;
     }
+
     // The hold must go, so this waits for a store that is away.
     while (!signal.aborted) {
       try {

@@ -20,7 +20,7 @@ async function ask(context: ApiContext, cellId: CellId, kept: KeptAsk, call: Cal
   if (!state.cells.has(cellId)) throw noSuchCell(state, cellId);
   endDryRun(call);
   const all = await askCell(context, cellId, 'keptData', kept, call.signal, deadlineMs);
-  return all.map((one) => ({ ...one, cellId }));
+  return all.map((entry) => ({ ...entry, cellId }));
 }
 
 const listKeptData: Handler<'listKeptData'> = async (context, _input, call) => {
@@ -30,7 +30,8 @@ const listKeptData: Handler<'listKeptData'> = async (context, _input, call) => {
   const able = [...state.cells.values()].filter(({ value }) => keepsImageData(value));
   const questions = able.map(({ value: { cellId } }) => ({ cellId, params: { action: 'list' } as const }));
   const { answers, silent } = await askCells(context, 'keptData', questions, call.signal, deadlineMs);
-  const rows = answers.flatMap(({ cellId, answer }) => answer.map((one) => ({ ...one, cellId })));
+  const rows = answers.flatMap(({ cellId, answer }) => answer.map((entry) => ({ ...entry, cellId })));
+
   return {
     rows: rows.sort((a, b) => b.leftAt - a.leftAt),
     silent: [...away, ...silent.map(({ cellId, why }) => ({ cellId, why }))],
@@ -44,6 +45,7 @@ const recoverKeptData: Handler<'recoverKeptData'> = async (context, { params, bo
       field: 'name',
       hint: 'choose a new name',
     });
+
   const { cell: cellId, id } = params;
   const [kept] = await ask(context, cellId, { action: 'take', id }, call);
   const volume = { name: id, isPlain: true, bytes: kept?.bytes, users: [], isAwaited: false };

@@ -17,6 +17,7 @@ export async function keptPlaces(
   const { state } = context.replica;
   if (lrp.completes === 'must' || lrp.instances > 0) return [];
   const keepers = [...state.cells].flatMap(([cellId, { value }]) => (value.keptData ? cellId : []));
+
   // A presence is written a moment after the container has gone, so other cells are asked too.
   const others = askable(context, state).filter((cellId) =>
     cellKnows(state.cells.get(cellId)?.value, capabilities.imageData),
@@ -28,6 +29,7 @@ export async function keptPlaces(
     const message = `could not check whether host ${unknown.cellId} has data for ${lrp.guid}: ${unknown.why}`;
     throw new SkepError('Unavailable', message, { hint: `for details: skep host show ${unknown.cellId}` });
   }
+
   return answers.flatMap(({ cellId, answer }) =>
     answer.flatMap(({ heir, path }): InstancePlace[] => {
       if (heir?.guid !== lrp.guid || heir.definition !== definitionOf(lrp)) return [];

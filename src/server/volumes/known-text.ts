@@ -32,6 +32,7 @@ export function knownText({ wanted, data, dockerName, wasRenamed }: KnownDataMat
     const why = dockerName === undefined ? kinship : alike;
     return `${start} volume ${volumeText(data)} ${why} and contains ${amount} on ${data.home}`;
   }
+
   const place = `has ${foundLabel(data)} from a previous cluster in ${data.folder}`;
   return dockerName === undefined
     ? `${start} ${data.cellId} ${place}`
@@ -46,7 +47,7 @@ export function stopCommands(state: ClusterState, id: VolumeId, to = id): string
   const services = to.domain === id.domain ? [] : (state.applications.get(id.domain)?.value.services ?? []);
   const commands = usersOf(state, id).map(({ kind, guid, isSchedule }) => {
     if (kind === 'task') return `skep ${isSchedule ? 'schedule rm' : 'task cancel'} ${guid}`;
-    return services.some((one) => one.guid === guid) ? `skep down ${id.domain}` : `skep rm ${guid}`;
+    return services.some((service) => service.guid === guid) ? `skep down ${id.domain}` : `skep rm ${guid}`;
   });
   return [...new Set(commands)];
 }
@@ -66,7 +67,7 @@ export const waysOn = (known: KnownDataMatch): string =>
 export function knownRefusal(state: ClusterState, all: readonly KnownDataMatch[]): SkepError {
   const shown = all.slice(0, shownMax);
   const holders = shown.flatMap(({ data }) => (isFound(data) ? [] : data));
-  const users = [...new Set(holders.flatMap((one) => usersOf(state, one).map(({ guid }) => guid)))];
+  const users = [...new Set(holders.flatMap((volume) => usersOf(state, volume).map(({ guid }) => guid)))];
   const bring = new Set([
     ...shown.flatMap(({ data, wanted }) => (isFound(data) ? [] : stopCommands(state, data, wanted))),
     ...shown.flatMap(bringCommands),

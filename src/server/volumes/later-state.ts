@@ -18,6 +18,7 @@ export function laterStateProblem(state: ClusterState, volume: Volume): VolumePr
   });
   if (renamedSet([later], volume) === undefined)
     return problem('has a newer version of this volume', `choose the active copy: skep volume use ${name}`);
+
   const commands = [...stopCommands(state, volume), `skep volume rename ${name} ${later.labelled}`];
   return problem(
     `has this volume under the name ${later.labelled}`,

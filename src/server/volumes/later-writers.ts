@@ -36,7 +36,7 @@ const isSameContainer = (a: ContainerName, b: ContainerName): boolean =>
 /** The image of one container. Undefined: there is no such sidecar, or it does not write to the volume. */
 function imageOn({ name }: Volume, defined: Defined, sidecar: string | undefined): string | undefined {
   if (sidecar === undefined) return imageToRun(defined);
-  const container = defined.sidecars?.find((one) => one.name === sidecar);
+  const container = defined.sidecars?.find((candidate) => candidate.name === sidecar);
   const isWritten = volumeMounts(container ?? {}).some(
     ({ volume, each, readOnly }) =>
       readOnly !== true && (each === true ? name.startsWith(`${volume}.`) : name === volume),
@@ -62,13 +62,13 @@ export function withLaterWriters(
 
   const known = laterWritersOf(state, volume);
   const isKnown = (entry: LaterWriter): boolean =>
-    known.some((one) => isSameContainer(one, entry) && one.image === entry.image);
+    known.some((writer) => isSameContainer(writer, entry) && writer.image === entry.image);
   const found = onDisk
     .flatMap((writer) => findMissedWrites(state, volume, writer, restoredAt, now))
     .filter((entry) => !isKnown(entry));
   if (found.length === 0) return volume;
 
-  const others = known.filter((old) => !found.some((one) => isSameContainer(one, old)));
+  const others = known.filter((old) => !found.some((writer) => isSameContainer(writer, old)));
   return { ...volume, laterWriters: [...others, ...found] };
 }
 
@@ -87,8 +87,8 @@ function findMissedWrites(
 
   const definitions = restoredDefinitions(state, volume, desired, restoredAt);
   return containersOf(writer).map(({ name: sidecar, image }) => {
-    const images = definitions.flatMap((one) => imageOn(volume, one, sidecar) ?? []);
-    const older = [...new Set(images)].filter((one) => one !== image);
+    const images = definitions.flatMap((definition) => imageOn(volume, definition, sidecar) ?? []);
+    const older = [...new Set(images)].filter((other) => other !== image);
     return { lrp: writer.lrp, lrpEpoch: desired.epoch, sidecar, image, older, at: now };
   });
 }
@@ -118,7 +118,7 @@ function restoredDefinitions(
   const lastWritten = writer && lrpAt(state, desired, writer.definition);
   const history = historyOf(state, desired).filter(({ at }) => at <= restoredAt);
   const wanted = history.find(({ number }) => number === desired.generation) ?? history[0];
-  return [lastWritten, wanted].flatMap((one) => one ?? []);
+  return [lastWritten, wanted].flatMap((definition) => definition ?? []);
 }
 
 /** Why an instance with this definition must not write to the volume. Undefined: it may. */
@@ -191,7 +191,8 @@ export function waitsForStray(
   if (volumes.length > 0 && isCreatedAnew(state, lrp)) return true;
 
   // Without an entry, nobody has compared the images yet.
-  const isCompared = (volume: Volume) => laterWritersOf(state, volume).some((one) => one.lrp === lrp.guid);
+  const isCompared = (volume: Volume) =>
+    laterWritersOf(state, volume).some((writer) => writer.lrp === lrp.guid);
   return volumes.some((volume) => isSame || isCompared(volume));
 }
 

@@ -90,7 +90,7 @@ export async function takeLease(job: Job, lease: Lease): Promise<number> {
 export async function prepareNextStarts(job: Job): Promise<void> {
   const { context, signal } = job;
   const starts = job.volumes.flatMap((volume) => startsAfterJob(context.replica.state, volume));
-  for (const { cellId, lrp } of new Map(starts.map((one) => [one.lrp.guid, one])).values()) {
+  for (const { cellId, lrp } of new Map(starts.map((start) => [start.lrp.guid, start])).values()) {
     job.progress(`preparing ${cellId} for ${lrp.guid}`);
     const failure = await prepareCell(context, cellId, lrp, signal);
     if (failure !== undefined)
@@ -109,13 +109,15 @@ export function mounters(state: ClusterState, volumes: readonly Volume[]): Mount
   const all = volumes
     .flatMap((volume) => mountersOf(state, volume))
     .filter(({ cellId }) => state.cells.has(cellId));
-  return [...new Map(all.map((one) => [one.instance?.guid ?? one.guid, one])).values()];
+  return [...new Map(all.map((mounter) => [mounter.instance?.guid ?? mounter.guid, mounter])).values()];
 }
 
 /** A task that mounts a volume, or that runs inside an instance which does. */
 const taskOf = (state: ClusterState, { volumes }: Job): { readonly guid: string } | undefined =>
-  mounters(state, volumes).flatMap((one) =>
-    one.instance === undefined ? one : (jobInside(state, one.cellId, one.instance.guid) ?? []),
+  mounters(state, volumes).flatMap((mounter) =>
+    mounter.instance === undefined
+      ? mounter
+      : (jobInside(state, mounter.cellId, mounter.instance.guid) ?? []),
   )[0];
 
 function storedWork(state: ClusterState, job: Job, lease: Lease): string | undefined {
@@ -153,9 +155,10 @@ async function awaitStop(job: Job, { cells }: Lease): Promise<void> {
   const waitMs =
     Math.max(defaults.stopGraceMs, ...graces) + requestWaitMsOf(state.settings?.value) + stopWaitMs;
   if (await until(job, waitMs, (now) => mounters(now, job.volumes).length === 0, cells)) return;
-  const [one] = mounters(job.context.replica.state, job.volumes);
-  throw new SkepError('Timeout', `${one?.guid} did not stop within ${spanOf(waitMs)}`, {
-    hint: `see: skep why ${one?.guid}`,
+
+  const [mounter] = mounters(job.context.replica.state, job.volumes);
+  throw new SkepError('Timeout', `${mounter?.guid} did not stop within ${spanOf(waitMs)}`, {
+    hint: `see: skep why ${mounter?.guid}`,
   });
 }
 

@@ -35,7 +35,7 @@ export function partialMove(
   volumes: readonly [Volume, ...Volume[]],
   progress: PartialMove['progress'],
 ): PartialMove {
-  const isMember = ({ id }: Volume) => volumes.some((one) => one.id === id);
+  const isMember = ({ id }: Volume) => volumes.some((volume) => volume.id === id);
 
   return {
     context: move.context,

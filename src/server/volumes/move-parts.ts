@@ -113,7 +113,9 @@ function copyPart(move: PartialMove): MovePart {
       const activate = (volume: Volume): Volume => {
         const set = arrival.setOf(volume);
         const next = switchData(volume, set, set.at);
-        const sets = next.sets.map((one) => (one.id === volume.data ? { ...one, bytes: set.bytes } : one));
+        const sets = next.sets.map((candidate) =>
+          candidate.id === volume.data ? { ...candidate, bytes: set.bytes } : candidate,
+        );
         return { ...next, sets, bytes: set.bytes };
       };
       return { activate, message: `moved from ${from} to ${to}` };

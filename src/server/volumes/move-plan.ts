@@ -19,17 +19,17 @@ export function whyStays(state: ClusterState, volume: Volume): string | undefine
   if (volume.driver !== undefined) return 'it uses a driver, so any host can mount it';
   if (volume.home === undefined || volume.isNew === true) return 'it has no data yet';
 
-  for (const one of togetherWith(state, volume)) {
-    const global = everyCellUser(state, one);
+  for (const member of togetherWith(state, volume)) {
+    const global = everyCellUser(state, member);
     if (global !== undefined) return `${global} runs on every host`;
-    if (isSpread(state, one)) return 'per-instance volumes stay spread across hosts';
+    if (isSpread(state, member)) return 'per-instance volumes stay spread across hosts';
   }
   return undefined;
 }
 
 function isSpread(state: ClusterState, volume: Volume): boolean {
   return lrpsMounting(state, [volume]).some((lrp) => {
-    const mount = volumeMounts(lrp).find((one) => one.each && volume.name.startsWith(`${one.volume}.`));
+    const mount = volumeMounts(lrp).find((mount) => mount.each && volume.name.startsWith(`${mount.volume}.`));
     if (mount === undefined) return false;
 
     return volumesKept(state, lrp.guid)
@@ -40,7 +40,7 @@ function isSpread(state: ClusterState, volume: Volume): boolean {
 
 /** Throws if a volume cannot leave its host now. */
 export function refuseSources(state: ClusterState, volumes: readonly Volume[]): void {
-  for (const volume of volumes.flatMap((one) => togetherWith(state, one))) {
+  for (const volume of volumes.flatMap((volume) => togetherWith(state, volume))) {
     refuseLaterState(state, volume);
     refuseOutsideWriters(state, volume);
     requireHomeWithData(state, volume);

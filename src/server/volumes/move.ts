@@ -59,12 +59,14 @@ export function refuseTarget(
     throw new SkepError('InvalidStateTransition', `host ${to} ${why}`, {
       hint: `for details: skep host show ${to}`,
     });
+
   refuseOlderHome(replica.state, volumes, to);
   const [owners] = volumes.flatMap((volume) => whyOtherOwners(replica.state, volume, to) ?? []);
   if (owners !== undefined)
     throw new SkepError('InvalidStateTransition', owners, {
       hint: 'choose a host with the same userns-remap setting',
     });
+
   const obstacle = explainer?.obstacleOn(replica.state, volumes, to);
   if (obstacle === undefined) return;
   throw new SkepError('InsufficientResources', obstacle, {
@@ -123,7 +125,7 @@ const withoutHold = (volume: Volume): Volume =>
   volume.hold === undefined ? volume : { ...volume, hold: undefined };
 
 const sourcesOf = (move: Move): CellId[] =>
-  [...new Set(move.volumes.map((one) => sourceOf(move, one)))].sort();
+  [...new Set(move.volumes.map((volume) => sourceOf(move, volume)))].sort();
 
 const runningOn = (state: ClusterState, move: Move, cellId: CellId): number =>
   mounters(state, move.volumes).filter(
@@ -166,7 +168,7 @@ async function stopUsers(move: Move, parts: MoveParts): Promise<Stopped> {
       const { state } = context.replica;
       const left = move.volumes
         .flatMap((volume) => togetherWith(state, volume))
-        .find(({ id }) => move.volumes.every((one) => one.id !== id));
+        .find(({ id }) => move.volumes.every((volume) => volume.id !== id));
       if (left !== undefined)
         throw new SkepError(
           'ResourceConflict',
@@ -175,6 +177,7 @@ async function stopUsers(move: Move, parts: MoveParts): Promise<Stopped> {
             hint: 'retry the move',
           },
         );
+
       refuseTarget(context, move.volumes, to);
       const running = sources.reduce((sum, from) => sum + runningOn(state, move, from), 0);
       instances = Math.max(running, parts.switchovers);

@@ -19,10 +19,11 @@ export function movedMounts(
 ): MissedData[] {
   return [...new Set(folders)].flatMap((path) => {
     const [was, now] = [before, next].map(
-      (work) => volumeAbove(work, path) ?? volumeMounts(work).find((one) => one.path === path),
+      (work) => volumeAbove(work, path) ?? volumeMounts(work).find((mount) => mount.path === path),
     );
     if (now === undefined || was?.volume !== now.volume) return [];
     if (was.path === now.path || was.subpath !== now.subpath) return [];
+
     const isCorrected = now.path === path && now.subpath === undefined;
     const remedy = isCorrected
       ? `add subpath ${path.slice(was.path.length + 1)} to the new mount`

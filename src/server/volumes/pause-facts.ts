@@ -15,8 +15,9 @@ export function pauseFacts(
   const [volume] = volumes;
   const { pause, failed } = volume.standby || {};
   const sizes = volumes.flatMap(({ bytes }) => bytes ?? []);
-  const bytes = sizes.length === 0 ? undefined : sizes.reduce((sum, one) => sum + one);
+  const bytes = sizes.length === 0 ? undefined : sizes.reduce((sum, size) => sum + size);
   const disk = volume.home && state.cells.get(volume.home)?.value.volumeDisk;
+
   // A Docker volume stays where it is, and that may be another file system.
   const isAdopted = volumes.some(({ adopted, data }) => adopted?.set === data);
   return {

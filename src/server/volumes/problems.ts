@@ -49,6 +49,7 @@ function lostDataProblems(volume: Volume): VolumeProblem[] {
   const { hold, job, backup, ended } = volume;
   const failure = ended?.['restore'];
   if (hold === undefined || job !== undefined || failure?.outcome !== 'failed') return [];
+
   const name = volumeText(volume);
   const restore: Way = { text: 'restore a backup', command: ['volume', 'restore', name] };
   const empty: Way = {
@@ -88,6 +89,7 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
     return [{ severity: 'error', text: `its data is missing on ${home}`, ...advice(...ways), ...offer }];
   }
   if (!isFull(disk)) return [];
+
   const text = `the disk on its host ${home} is full: ${formatMb(disk?.freeMb ?? 0)} free`;
   return [
     {
@@ -126,8 +128,8 @@ function foundProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
 function returnProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
   return (volume.writers ?? []).flatMap(({ lrp }) => {
     const rollout = state.rollouts.get(lrp as ProcessGuid)?.value;
-    const said = rollout && changedByUpdate(state, volume, rollout);
-    return said === undefined ? [] : [{ severity: 'warning' as const, ...said }];
+    const problem = rollout && changedByUpdate(state, volume, rollout);
+    return problem === undefined ? [] : [{ severity: 'warning' as const, ...problem }];
   });
 }
 
@@ -139,11 +141,13 @@ function lateBackupProblems(volume: Volume, now: Millis): VolumeProblem[] {
   const dueAt = hasFailedBackup(volume) ? undefined : backupDueAt(volume, now);
   if (dueAt === undefined || now - dueAt < backupLateMs[job?.kind === 'backup' ? 'begun' : 'waiting'])
     return [];
+
   const last =
     backup?.last === undefined
       ? 'no backup exists yet'
       : `the latest backup is ${calmSpan(now - backup.last.at)} old`;
   const text = `its backup is ${calmSpan(now - dueAt)} overdue, and ${last}`;
+
   return [
     {
       severity: 'warning',
@@ -167,6 +171,7 @@ function drillProblems(volume: Volume): VolumeProblem[] {
       command: ['rehearsal', 'show', lastDrill.rehearsal],
       onlyReads: true,
     });
+
   return [
     {
       severity: 'error',
@@ -184,7 +189,8 @@ function codedProblems(
 ): (readonly [ProblemCode, VolumeProblem])[] {
   const address = volume.home && state.cells.get(volume.home)?.value.address;
   const handover = handoverProblems(state, volume);
-  const coded = (code: ProblemCode, all: readonly VolumeProblem[]) => all.map((one) => [code, one] as const);
+  const coded = (code: ProblemCode, all: readonly VolumeProblem[]) =>
+    all.map((problem) => [code, problem] as const);
   return [
     ...coded('volume.home', homeProblems(state, volume, now)),
     ...coded('volume.home', handover),
@@ -206,13 +212,14 @@ function codedProblems(
     ...coded('volume.backup-late', lateBackupProblems(volume, now)),
     ...coded('volume.backup-settings', restoredSettingsProblems(state, volume)),
     ...backupProblems(volume, address).map(
-      (one) => [one.severity === 'error' ? 'volume.backup' : 'volume.backup-target', one] as const,
+      (problem) =>
+        [problem.severity === 'error' ? 'volume.backup' : 'volume.backup-target', problem] as const,
     ),
   ];
 }
 
 export const volumeProblems = (state: ClusterState, volume: Volume, now: Millis): VolumeProblem[] =>
-  codedProblems(state, volume, now).map(([, one]) => one);
+  codedProblems(state, volume, now).map(([, problem]) => problem);
 
 export function foundProblem(set: Found): VolumeProblem {
   const { cellId, folder, epoch, id } = set;
@@ -242,22 +249,23 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
   const takeovers: FoundProblem[] = [];
   for (const { value: volume } of state.volumes.all.values()) {
     const lostAt = volume.home === undefined ? undefined : state.roster?.value.cells[volume.home]?.lostAt;
-    for (const [code, one] of codedProblems(state, volume, now)) {
+    for (const [code, finding] of codedProblems(state, volume, now)) {
       const name = volumeText(volume);
       const ofHome = code === 'volume.home' && {
         since: lostAt,
         short: `volume ${name} ${homeShort(state, volume)}`,
       };
       const draft = {
-        ...draftOf(code, name, one),
+        ...draftOf(code, name, finding),
         ...ofHome,
-        ...(one.oldCopy && { subject: `${name}:${one.oldCopy}` }),
+        ...(finding.oldCopy && { subject: `${name}:${finding.oldCopy}` }),
       };
       problems.push(problem(code, draft));
-      if (one.canTakeOver === true && one.severity === 'error')
+      if (finding.canTakeOver === true && finding.severity === 'error')
         takeovers.push(problem('volume.takeover', { ...draft, short: `volume ${name} can fail over` }, []));
     }
   }
+
   for (const set of foundSets(state)) {
     // Its hint offers to delete what may be the newest data.
     const volume = volumeOf(state, set);
@@ -268,6 +276,7 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
       problem('volume.unknown', { ...draftOf('volume.unknown', name, foundProblem(set)), subject }),
     );
   }
+
   const rank = ({ severity, code }: FoundProblem) =>
     severity === 'error' ? 2 : Number(code === 'volume.failed-over' || code === 'volume.retained');
   problems.sort((a, b) => rank(b) - rank(a));

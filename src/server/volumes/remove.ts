@@ -96,16 +96,16 @@ export function setRemoval(
     withoutJob(volume);
   }
 
-  const set = volume?.sets.find((one) => one.id === setId);
+  const set = volume?.sets.find((set) => set.id === setId);
   if (volume !== undefined && set !== undefined) {
     return {
-      next: { ...volume, sets: volume.sets.filter((one) => one !== set) },
+      next: { ...volume, sets: volume.sets.filter((candidate) => candidate !== set) },
       sets: [discardOf(volume, set)],
       message: `${setName(volume, set)} was removed from ${set.cellId}`,
     };
   }
 
-  const found = foundSets(state, id).find((one) => one.id === setId);
+  const found = foundSets(state, id).find((set) => set.id === setId);
   if (found !== undefined) {
     const { cellId, volumeId } = found;
     return {

@@ -73,6 +73,7 @@ export function refuseTarget(taken: Volume | undefined, volume: Volume): void {
     throw new SkepError('ResourceExists', `volume ${text} already exists`, {
       hint: `choose another name, or rename that volume first: skep volume rename ${text} NAME`,
     });
+
   refuseBusy(taken);
   if (taken.backup !== undefined && taken.backup.ofCluster === undefined)
     throw conflict(
@@ -89,11 +90,13 @@ export function renamed(volume: Volume, to: VolumeId, taken: Volume | undefined)
   const { domain, name, backup, suspendedBackup } = volume;
   const settings = backup ?? suspendedBackup;
   const first = volume.backedUpAs ?? (settings && { domain, name });
+
   // In another application the same service has another LRP.
   const prefix = lrpNameOf(domain, '');
   const runIn = settings?.runIn?.startsWith(prefix)
     ? (lrpNameOf(to.domain, settings.runIn.slice(prefix.length)) as ProcessGuid)
     : settings?.runIn;
+
   return {
     ...volume,
     ...to,

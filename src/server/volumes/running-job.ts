@@ -77,7 +77,7 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
     this.#stop.abort(error);
     const { id, kind } = this.job;
     const isOurs = (volume: Volume | undefined): boolean => volume?.job?.id === id;
-    const ids = this.volumes.filter((one) => isOurs(volumeOf(this.context.replica.state, one)));
+    const ids = this.volumes.filter((volume) => isOurs(volumeOf(this.context.replica.state, volume)));
     const hint = error instanceof SkepError && error.hint !== undefined ? `; ${error.hint}` : '';
     const at = this.context.clock.now();
     const endOf = ({ job }: Volume) =>

@@ -75,8 +75,8 @@ export async function findGroupHost({
   const all = groupCandidates(state, volume)
     .filter((set) => pinnedHostOf(set) === undefined)
     .flat();
-  const mustStay = (one: Volume) =>
-    periodicSyncOf(one)?.failed !== undefined || isBackingOff(one, all, clock.now());
+  const mustStay = (volume: Volume) =>
+    periodicSyncOf(volume)?.failed !== undefined || isBackingOff(volume, all, clock.now());
   if (all.length <= volumes.length || pinnedHostOf(volumes) !== undefined || volumes.some(mustStay))
     return undefined;
 
@@ -100,11 +100,13 @@ function hostsInUse(state: ClusterState, volume: Volume, all: readonly Volume[])
   const zoneOf = (host: CellId | undefined) => host && state.cells.get(host)?.value.zone;
   const ranked = rankedHosts(state, volume);
   const inOtherZones = ranked.filter((host) => zoneOf(host) !== zoneOf(volume.home));
-  const working = all.filter((one) => periodicSyncOf(one)?.obstacle === undefined);
+  const working = all.filter((volume) => periodicSyncOf(volume)?.obstacle === undefined);
 
   return (inOtherZones.length > 0 ? inOtherZones : ranked)
     .map((host) => {
-      const copied = working.filter((one) => (standbyHostOf(one) ?? one.spares?.[0]?.cellId) === host);
+      const copied = working.filter(
+        (volume) => (standbyHostOf(volume) ?? volume.spares?.[0]?.cellId) === host,
+      );
       const gib = Math.floor(copied.reduce((sum, { bytes = 0 }) => sum + bytes, 0) / 2 ** 30);
       return { host, copied, gib };
     })

@@ -106,7 +106,7 @@ function leadOf(volumes: readonly Volume[]): (Volume & { readonly standby: Stand
 
 /** Volumes that share a pause share the shortest limit. */
 const limitOf = (volumes: readonly Volume[], standby: Standby): number =>
-  Math.min(...volumes.map((one) => (one.standby || standby).pauseLimitMs));
+  Math.min(...volumes.map((volume) => (volume.standby || standby).pauseLimitMs));
 
 const lostAtOf = ({ roster, cells }: ClusterState, cellId: CellId): Millis | undefined =>
   cells.has(cellId) ? undefined : roster?.value.cells[cellId]?.lostAt;
@@ -142,6 +142,7 @@ function dueAt(
   const { standby, home, data, isNew, hold } = volume;
   if (!standby || home === undefined || isNew === true || hold !== undefined) return undefined;
   if (!hasSet(state, { cellId: home, id: data }) || !hasTarget(state, volume)) return undefined;
+
   const at = refreshAt(
     volume,
     standby,
@@ -149,6 +150,7 @@ function dueAt(
   );
   const cellId = standbyCopyOf(volume)?.cellId;
   if (cellId === undefined || state.cells.has(cellId)) return at;
+
   // The brain notes the loss a moment later, unless an operator has forgotten the cell.
   const member = state.roster?.value.cells[cellId];
   return member === undefined ? at : Math.max(at, (member.lostAt ?? Infinity) + absenceMs);
@@ -170,6 +172,7 @@ function offerTakeover(state: ClusterState, volume: Volume) {
   const isAutomatic = volume.failover !== undefined && volume.failover.obstacle === undefined;
   const lostAt = home && !isAutomatic && lostAtOf(state, home);
   if (!standby || !copy || !lostAt || standby.offeredFor === lostAt || !hasSet(state, copy)) return undefined;
+
   const message = `its host ${home} is lost. ${copy.cellId} has a ${copy.damage ? 'damaged ' : ''}standby copy, synced ${atText(copy.at)}. To fail over: skep volume takeover ${volumeText(volume)}`;
   return {
     volume: { ...volume, standby: { ...standby, offeredFor: lostAt } },
@@ -183,10 +186,13 @@ function announceOldHome(state: ClusterState, volume: Volume) {
   if (set === undefined || !hasSet(state, set)) return undefined;
   const name = setName(volume, set);
   const message = `its previous host ${set.cellId} is back online. Old copy ${name} contains the writes that were lost in the failover. To switch back to that copy: skep volume use ${volumeText(volume)}. To delete that copy: skep volume rm ${name}`;
+
   return {
     volume: {
       ...volume,
-      sets: volume.sets.map((one) => (one === set ? { ...one, isAwaited: undefined } : one)),
+      sets: volume.sets.map((candidate) =>
+        candidate === set ? { ...candidate, isAwaited: undefined } : candidate,
+      ),
     },
     line: { type: 'volume.changed', message } as const,
   };
@@ -331,17 +337,17 @@ function failure(
   volume: Volume,
   standby: Standby,
 ): { why: string; ways: readonly Way[] } {
-  const said = volume.ended?.['copy']?.text;
+  const lastError = volume.ended?.['copy']?.text;
   const volumes = failoverGroupOf(state, volume);
   const facts = pauseFacts(state, volumes, limitOf(volumes, standby));
   const { expectedMs, limitMs } = facts;
   if (expectedMs !== undefined)
     return { why: declinedText(expectedMs, limitMs), ways: pauseAdvice(facts).ways };
   // The record keeps a pause that ran out, also when a later try has failed for another reason.
-  if (standby.pause?.ranOut === true && (said === undefined || standby.failed?.ranOut === true))
+  if (standby.pause?.ranOut === true && (lastError === undefined || standby.failed?.ranOut === true))
     return { why: ranOutText(limitMs), ways: pauseAdvice(facts).ways };
   const command = ['volume', 'standby', volumeText(volume), '--now'];
-  return { why: said ?? 'the last attempt failed', ways: [{ text: 'try again', command }] };
+  return { why: lastError ?? 'the last attempt failed', ways: [{ text: 'try again', command }] };
 }
 
 /** A refresh gets some time to begin, and more to end. */
@@ -366,6 +372,7 @@ function lateness(volume: Volume, standby: Standby, now: Millis) {
       ],
     };
   if (lateMs <= Math.max(everyMs, graceMs.begun)) return undefined;
+
   return {
     why: '',
     ways: [{ text: 'see why the sync is delayed', command: ['volume', 'show', name], onlyReads: true }],

@@ -56,7 +56,7 @@ function planTakeover({ replica: { state }, explainer }: ApiContext, id: VolumeI
     );
 
   const to = requireCopy(state, volume, volume).cellId;
-  const pairs = volumes.map((one) => ({ volume: one, copy: requireCopy(state, one, volume) }));
+  const pairs = volumes.map((member) => ({ volume: member, copy: requireCopy(state, member, volume) }));
   const elsewhere = pairs.find(({ copy }) => copy.cellId !== to);
   if (elsewhere !== undefined)
     throw refusal(
@@ -169,7 +169,9 @@ const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body
   for (const pair of pairs) await confirmCopy(context, call, pair, body.acceptDamage);
   if (takeover.isEngineDown) await fenceForTakeover(context, from, volumes, call.signal);
   const { lostAt = context.clock.now() } = takeover;
-  const blockedPairs = new Map(takeover.isEngineDown ? volumes.map((one) => [one.id, pairIdOf(one)]) : []);
+  const blockedPairs = new Map(
+    takeover.isEngineDown ? volumes.map((volume) => [volume.id, pairIdOf(volume)]) : [],
+  );
 
   await changeVolumes(context, call, volumes, {
     change(volume) {

@@ -51,6 +51,7 @@ export function refuseFixed(state: ClusterState, volume: Volume): void {
       hint: "any host can mount this volume directly; to copy its data, use the storage server's own tools",
     });
   }
+
   const bound = everyCellUser(state, volume);
   if (bound === undefined) return;
   throw new SkepError(

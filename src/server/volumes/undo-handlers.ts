@@ -46,7 +46,7 @@ const startUndo: Handler<'startUndo'> = async (context, { params: { guid }, body
   const begun = { id: randomName(context.rng), by: call.actor, since: context.clock.now() };
   await changeVolumes(context, call, volumes, {
     change(volume) {
-      const snapshot = volumes.find((one) => isSameVolume(one, volume))?.snapshot?.id;
+      const snapshot = volumes.find((member) => isSameVolume(member, volume))?.snapshot?.id;
       return withJob(volume, {
         kind: 'undo',
         ...begun,
@@ -154,8 +154,9 @@ const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, 
 /** Finds the id of the volume that a set belongs to, and the first epoch above all that its found sets have seen. */
 function findOwner(state: ClusterState, id: VolumeId, set: SetRow): { volumeId: string; leastEpoch: number } {
   const found = foundSets(state, id);
-  const volumeId = found.find((one) => one.id === set.id)?.volumeId ?? volumeOf(state, id)?.id ?? '';
-  const epochs = found.filter((one) => one.volumeId === volumeId).map(latestEpoch);
+  const volumeId =
+    found.find((candidate) => candidate.id === set.id)?.volumeId ?? volumeOf(state, id)?.id ?? '';
+  const epochs = found.filter((set) => set.volumeId === volumeId).map(latestEpoch);
   return { volumeId, leastEpoch: 1 + Math.max(0, ...epochs) };
 }
 

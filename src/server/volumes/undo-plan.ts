@@ -306,8 +306,8 @@ export function changedByUpdate(state: ClusterState, volume: Volume, { id, guid,
 export function dataAfterReturn(state: ClusterState, rollout: Rollout): string | undefined {
   if (rollout.change?.back === undefined) return undefined;
   const changed = [...state.volumes.all.values()].flatMap(({ value: volume }) => {
-    const said = changedByUpdate(state, volume, rollout);
-    return said === undefined ? [] : [{ volume, ...said }];
+    const problem = changedByUpdate(state, volume, rollout);
+    return problem === undefined ? [] : [{ volume, ...problem }];
   });
   const [first] = changed;
   return first && `${listed(changed.map(({ volume }) => volume))}: ${first.text}; ${first.hint}`;
@@ -325,6 +325,7 @@ export function dataReturnAdvice(
     (volume) => !snapshotsOf(volume, lrp).some(({ before }) => before.to === definition),
   );
   if (without === undefined) return toSnapshot('if the data is damaged, roll back to its snapshot', lrp.guid);
+
   const name = volumeText(without);
   const at = historyOf(state, lrp).find(({ number }) => number === definition)?.at ?? 0;
   return without.backup === undefined

@@ -58,8 +58,8 @@ function returnToSnapshot(
   stoppedAt: number,
 ): Volume {
   const set = snapshotOf(volume);
-  const writers = volume.writers?.map((one) =>
-    one.lrp === lrp ? { ...one, definition: to, update: undefined } : one,
+  const writers = volume.writers?.map((writer) =>
+    writer.lrp === lrp ? { ...writer, definition: to, update: undefined } : writer,
   );
   return { ...(set === undefined ? volume : switchWithSizes(volume, set, stoppedAt)), writers };
 }
@@ -100,7 +100,7 @@ function confirmActiveCopy(volume: Volume, home: CellId, writtenUntil: number, s
 /** The snapshot to which the job returns the volume. Undefined: it needs none. Throws when the record has lost it. */
 function snapshotOf({ job, sets, ...volume }: Volume) {
   const id = job?.kind === 'undo' ? job.snapshot : undefined;
-  const set = sets.find((one) => one.id === id);
+  const set = sets.find((set) => set.id === id);
   if (id === undefined || set !== undefined) return set;
   throw new SkepError(
     'ResourceNotFound',
@@ -111,7 +111,7 @@ function snapshotOf({ job, sets, ...volume }: Volume) {
 /** Switches to a set, and lets both the new and the old copy keep their sizes. */
 function switchWithSizes(volume: Volume, set: JobOf<'switch'>['set'], stoppedAt: number): Volume {
   const next = switchData(volume, set, stoppedAt);
-  const sets = next.sets.map((one) => (one.id === volume.data ? { ...one, bytes: volume.bytes } : one));
+  const sets = next.sets.map((set) => (set.id === volume.data ? { ...set, bytes: volume.bytes } : set));
   return { ...next, sets, bytes: volume.sets.find(({ id }) => id === set.id)?.bytes };
 }
 

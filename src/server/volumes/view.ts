@@ -24,6 +24,7 @@ export function volumeView(state: ClusterState, volume: Volume, now: Millis): Vo
   );
   const former = (volume.mirror ?? volume.fallback)?.retired;
   const retired = former && { ...former, database: undefined };
+
   return {
     ...volume,
     // The superuser's name may come from a secret.

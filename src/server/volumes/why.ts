@@ -31,6 +31,7 @@ export function homesText(state: ClusterState, guid: string): string {
         : `. Its standby copy on ${copy.cellId} was synced ${atText(copy.at)}${copy.damage ? ', but is damaged' : ''}`;
     return `it can run only on ${homed.home}, where volume ${volumeText(homed)} is stored${standby}`;
   }
+
   return uses.some(({ mount }) => mount.each === true)
     ? 'each instance can run only on the host that stores its volume'
     : '';
@@ -45,9 +46,9 @@ export function withAges(state: ClusterState, why: Why, now: Millis): Why {
       ? {}
       : { hint: (waitAdvice(state, volume, now) ?? advice(...waysNow(state, volume, now))).hint };
   };
-  const instances = why.instances.map((told) => {
-    const waiting = state.actual.get(told.actual.guid)?.get(told.actual.index)?.ordinary?.value;
-    return { ...told, ...hintOf(waiting?.placementError) };
+  const instances = why.instances.map((instance) => {
+    const waiting = state.actual.get(instance.actual.guid)?.get(instance.actual.index)?.ordinary?.value;
+    return { ...instance, ...hintOf(waiting?.placementError) };
   });
   return {
     ...why,

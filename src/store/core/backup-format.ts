@@ -79,6 +79,7 @@ export function parseRecordLine(line: string): BackupRecord | undefined {
     // Returns undefined instead of throwing, so that the caller can name the file.
     return undefined;
   }
+
   const parsed = lineSchema.safeParse(json);
   if (!parsed.success) return undefined;
   const [key, value, leased] = parsed.data;

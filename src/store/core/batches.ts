@@ -40,6 +40,7 @@ export function inBatches(mutations: readonly Mutation[], limits: BatchLimits): 
       open = { from: index, mutations: [], waits, bytes: 0 };
       batches.push(open);
     }
+
     open.mutations.push(mutation);
     open.bytes += bytes;
     for (const { key } of mutation.puts) written.add(key);

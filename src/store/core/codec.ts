@@ -87,13 +87,16 @@ export function decode<K extends Kind>(kind: K, text: string): Decoded<K> {
   } catch {
     return { ok: false, reason: 'is not JSON' };
   }
+
   if (kind === 'route') json = wholeRoute(json);
   const later = laterFormatOf(json);
   if (later !== undefined)
     return { ok: false, reason: `v: written by a newer Skep version, in format ${later}` };
+
   if (kind === 'desired') withShortImage(json);
   const quick = quickReads[kind]?.(json);
   if (quick !== undefined) return { ok: true, value: quick as RecordValue<K> };
+
   const parsed = kindRows[kind].schema.safeParse(json);
   if (parsed.success) return { ok: true, value: parsed.data as RecordValue<K> };
   const issue = parsed.error.issues[0];

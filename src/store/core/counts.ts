@@ -79,6 +79,7 @@ export class Counts implements ClusterCounts {
       if (lrp.cellId !== undefined) this.#suspectOn(lrp.cellId, sign);
       return;
     }
+
     if (lrp.retire?.overdueAt !== undefined) this.#mark(this.stuck, key, sign);
     if (slot === 'evacuating') return;
     if (lrp.imageData?.folders.some(({ place }) => place !== 'volume'))

@@ -22,10 +22,12 @@ export function lrpAt({ definitions }: Pick<Known, 'definitions'>, desired: Desi
   if (number === desired.generation) return desired;
   const definition = definitions.get(desired.guid)?.get(number)?.value;
   if (definition === undefined || definition.epoch !== desired.epoch) return undefined;
+
   const known = merged.get(desired) ?? new Map<Definition, DesiredLrp>();
   merged.set(desired, known);
   const before = known.get(definition);
   if (before !== undefined) return before;
+
   const lrp: DesiredLrp = {
     ...withoutDefinition(desired),
     ...definedBy(definition),

@@ -108,6 +108,7 @@ export function explainExit(logTail: string, exit: EtcdExit): ExitReason {
   if (complaint === undefined) {
     return { code: 'Unavailable', message: ended, hint: 'see etcd.log in the data directory for details' };
   }
+
   const match = known.find(({ pattern }) => pattern.test(complaint));
   if (match) {
     const { code, hint, isRemoved = false } = match;
@@ -118,6 +119,7 @@ export function explainExit(logTail: string, exit: EtcdExit): ExitReason {
       ...(isRemoved ? { isRemoved } : {}),
     };
   }
+
   return {
     code: 'Unavailable',
     message: `${ended}: ${complaint}`,
@@ -175,6 +177,7 @@ export function histogramQuantile(text: string, name: string, share: number): nu
   }));
   const total = buckets.at(-1)?.count ?? 0;
   if (total < 100) return undefined;
+
   const hit = buckets.find(({ count }) => count >= total * share);
   const highest = buckets.filter(({ bound }) => bound < Infinity).at(-1)?.bound;
   return hit === undefined || hit.bound === Infinity ? highest : hit.bound;

@@ -149,9 +149,11 @@ export class MutableState extends SimpleRecords implements ClusterState {
     if (key === undefined) return;
     if (this.corrupt.size > 0) this.corrupt.delete(text);
     if (key.kind === 'actual') return this.#setActual(key, text, this.#read(key, record), touched);
+
     setFlag(touched, key);
     if (isSimpleKey(key)) return this.#setSimple(key, text, record, touched);
     if (isEdgeKey(key)) return this.edge.set(key, this.#read(key, record));
+
     switch (key.kind) {
       case 'desired':
         return this.#setDesired(key, this.#read(key, record), touched);
@@ -252,11 +254,13 @@ export class MutableState extends SimpleRecords implements ClusterState {
       if (cellId !== undefined) touched.assignment(cellId, text);
       if (!isSameClaim(before.value, record?.value)) this.#claims.removeActual(text, before.value);
     }
+
     if (record !== undefined) {
       const cellId = claimant(record.value);
       if (cellId !== undefined) touched.assignment(cellId, text);
       this.#claims.addActual(text, { guid, index, slot, record }, record.value);
     }
+
     this.#counts.actual(text, slot, before?.value, record?.value);
     const isOnly = slot === 'ordinary' && (slots?.suspect ?? slots?.evacuating) === undefined;
     const next = isOnly ? { ordinary: record } : { ...slots, [slot]: record };
@@ -274,6 +278,7 @@ export class MutableState extends SimpleRecords implements ClusterState {
       const cellId = task && (taskHolder(task.value) ?? logKeeper(task.value));
       if (cellId !== undefined) touched.assignment(cellId, taskKey(key.guid));
     }
+
     this.volumes.tasks.change(key.guid, before?.value, record?.value);
     this.#counts.task(taskKey(key.guid), before?.value, record?.value);
     setInOrder(this.tasks, this.#order.tasks, key.guid, record);

@@ -87,11 +87,13 @@ export class LrpWatch {
     const is = conditionOf(after);
     if (was.trouble === is.trouble && was.isServing === is.isServing && was.recoveredAt === is.recoveredAt)
       return;
+
     const unhealthy = this.#of(guid, wantedOf(lrps.get(guid)?.value));
     unhealthy.missing += Number(was.isServing) - Number(is.isServing);
     tally(unhealthy, was, -1);
     tally(unhealthy, is, 1);
     unhealthy.recoveredAt = Math.max(unhealthy.recoveredAt, is.recoveredAt ?? 0);
+
     const record = (after.ordinary ?? after.suspect ?? after.evacuating)?.value;
     const last = record ?? (before?.ordinary ?? before?.suspect ?? before?.evacuating)?.value;
     if (last !== undefined)
@@ -100,6 +102,7 @@ export class LrpWatch {
       unhealthy.unreadyAt = (unhealthy.unreadyAt ?? new Map()).set(record.index, record.updatedAt);
     else if (last !== undefined) unhealthy.unreadyAt?.delete(last.index);
     this.#sort(guid, unhealthy, last?.updatedAt ?? 0);
+
     // An instance that has run for long and then fails its readiness check is not starting.
     const startsSince = this.#starting.get(guid);
     if (is.trouble === 'unready' && startsSince !== undefined && record?.turnedAwayAt === undefined)
@@ -137,12 +140,14 @@ export class LrpWatch {
         unhealthy !== undefined &&
         unhealthy.count.recovered > 0 &&
         now - unhealthy.recoveredAt < defaults.crashResetAfterMs;
+
       // An instance that was ready has started, however young it is.
       const hasFailed = hasCrashed || (unhealthy?.unreadyAt?.size ?? 0) > 0;
       if (now - since < defaults.startLateMs && !hasFailed) continue;
       const isDown = unhealthy !== undefined && unhealthy.missing >= unhealthy.wanted;
       (isDown ? down : shaken).push(guid);
     }
+
     const starting = this.#starting.size - down.length - shaken.length;
     for (const [guid, at] of this.#recovered) {
       if (now - at < defaults.crashResetAfterMs) shaken.push(guid);
@@ -157,6 +162,7 @@ export class LrpWatch {
       known.wanted = wanted;
       return known;
     }
+
     const fresh = {
       wanted,
       missing: 0,
@@ -177,6 +183,7 @@ export class LrpWatch {
     this.#shaken.delete(guid);
     this.#starting.delete(guid);
     this.#recovered.delete(guid);
+
     const { hard, unready, recovered, moving } = count;
     if (missing === 0 && hard + unready + recovered + moving === 0) this.#unwell.delete(guid);
     else if (wanted === 0) return;

@@ -17,21 +17,21 @@ export function misplaced<K extends Key['kind']>(
 
 type Said = Readonly<Record<string, unknown>>;
 
-function contradiction(key: Key, said: Said): string | undefined {
+function contradiction(key: Key, fields: Said): string | undefined {
   switch (key.kind) {
     case 'actual':
       return (
-        differs('guid', said, key.guid) ??
-        differs('index', said, key.index) ??
-        differs('presence', said, presenceOfSlot[key.slot])
+        differs('guid', fields, key.guid) ??
+        differs('index', fields, key.index) ??
+        differs('presence', fields, presenceOfSlot[key.slot])
       );
     case 'secret':
-      return differs('kind', said, key.id.kind) ?? differs('name', said, key.id.name);
+      return differs('kind', fields, key.id.kind) ?? differs('name', fields, key.id.name);
     case 'route':
-      return differs('name', { name: routeName(said as Route) }, key.name);
+      return differs('name', { name: routeName(fields as Route) }, key.name);
     default:
       for (const field of fieldsInKey.get(key.kind) ?? []) {
-        const reason = differs(field, said, (key as Said)[field]);
+        const reason = differs(field, fields, (key as Said)[field]);
         if (reason !== undefined) return reason;
       }
       return undefined;
@@ -40,7 +40,7 @@ function contradiction(key: Key, said: Said): string | undefined {
 
 const presenceOfSlot = { ordinary: 'ORDINARY', suspect: 'SUSPECT', evacuating: 'EVACUATING' } as const;
 
-function differs(field: string, said: Said, wanted: unknown): string | undefined {
-  if (said[field] === wanted) return undefined;
-  return `${field}: is ${JSON.stringify(said[field])}, but the record's key says ${JSON.stringify(wanted)}`;
+function differs(field: string, fields: Said, wanted: unknown): string | undefined {
+  if (fields[field] === wanted) return undefined;
+  return `${field}: is ${JSON.stringify(fields[field])}, but the record's key says ${JSON.stringify(wanted)}`;
 }

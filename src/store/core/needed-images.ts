@@ -34,11 +34,13 @@ export function* neededImages(
     }
     yield;
   }
+
   for (const { value: task } of state.tasks.values()) {
     if (task.state === 'PENDING' || task.state === 'RUNNING')
       for (const image of [task.image, ...imagesToRun(task)]) need(image);
     yield;
   }
+
   for (const { value } of state.schedules.values())
     if (value.job.kind === 'image') need(value.job.task.image);
   return { needed: [...needed], older: [...kept].filter((name) => !needed.has(name)) };
@@ -75,11 +77,13 @@ function definitionsInUse(state: ClusterState, desired: DesiredLrp): readonly De
   const { guid, epoch } = desired;
   const known = state.definitions.get(guid);
   if (known === undefined) return [desired];
+
   const running = new Set<number>();
   for (const { ordinary, suspect, evacuating } of state.actual.get(guid)?.values() ?? []) {
     for (const record of [ordinary, suspect, evacuating])
       if (record) running.add(record.value.definition ?? 1);
   }
+
   const kept = [...known.values()]
     .map(({ value }) => value)
     .filter((definition) => definition.epoch === epoch)

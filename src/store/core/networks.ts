@@ -28,9 +28,11 @@ export function takenNames({ desired }: Pick<ClusterState, 'desired'>, lrp: Memb
     .filter((other) => other.networks && other.removedAt === undefined && other.createdAt < since)
     .sort((a, b) => a.createdAt - b.createdAt);
   const own = lrp.guid.toLowerCase();
+
   return lrp.networks.flatMap(({ name: network }) =>
     namesOn(lrp, networkZone(network)).flatMap((name) => {
-      const other = name !== own && older.find((one) => namesOn(one, networkZone(network)).includes(name));
+      const other =
+        name !== own && older.find((service) => namesOn(service, networkZone(network)).includes(name));
       return other
         ? [
             `on network ${network}, "${name}" already resolves to ${other.guid}. Other applications can reach ${lrp.guid} as ${own}`,

@@ -106,6 +106,7 @@ function movedVolume(volume: Volume, moving: Moving): Volume {
     ...(backup && { backup: { ...backup, localTo: undefined } }),
   };
   if (!hadData(volume)) return homeless;
+
   // As after a restore that has failed: only new data or a person lifts the hold.
   const { reason, text } = lackOf(homeless, home, moving);
   return {
@@ -156,7 +157,8 @@ const changes: { readonly [K in Kind]?: Change<K> | 'goes' } = {
 
 /** Servers refuse these. A record would only list them as valid, and keep their names taken. */
 function isOfHost({ key, value }: Put): boolean {
-  if ([hostPrefix, memberPrefix, trustConfirmationPrefix].some((one) => key.startsWith(one))) return true;
+  if ([hostPrefix, memberPrefix, trustConfirmationPrefix].some((prefix) => key.startsWith(prefix)))
+    return true;
   if (!key.startsWith(certificatePrefix)) return false;
   try {
     return hasHostRole(certificateSchema.parse(JSON.parse(value)).roles);

@@ -104,6 +104,7 @@ export class OldCluster {
     for (const [name, member] of Object.entries(this.#roster?.cells ?? {})) {
       cells[name as CellId] = member.settled === true ? member : awaited(member.zone);
     }
+
     // Who was present was not lost, whatever the brain had noted until then.
     for (const [cellId, zone] of this.#zones) cells[cellId] = awaited(zone);
     return { v: 1, cells };

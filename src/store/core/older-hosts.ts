@@ -47,5 +47,7 @@ export function refuseOlderHosts(state: ClusterState, capability: Capability, wh
 export function mayBeCut(state: ClusterState, presence: Versioned<CellPresence>): boolean {
   if (presence.value.writerFormats?.[newestFormat] === true) return false;
   if (allCapabilities.some((capability) => olderServer(state, capability) !== undefined)) return false;
-  return [...state.servers.values(), state.quorum].some((one) => (one?.revision ?? 0) > presence.revision);
+  return [...state.servers.values(), state.quorum].some(
+    (record) => (record?.revision ?? 0) > presence.revision,
+  );
 }

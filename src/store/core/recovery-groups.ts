@@ -50,8 +50,9 @@ function whyExcluded(state: ClusterState, set: MountSet): FailoverObstacle | und
       hint: showHint(uncopied),
     };
 
-  const held = set.find(({ hold }) => hold !== undefined);
-  if (held) return { text: `${volumeText(held)} is locked: ${held.hold?.text}`, hint: showHint(held) };
+  const locked = set.find(({ hold }) => hold !== undefined);
+  if (locked)
+    return { text: `${volumeText(locked)} is locked: ${locked.hold?.text}`, hint: showHint(locked) };
 
   if (!set.every((volume) => isReplicaVolume(state, volume))) return undefined;
   return { text: 'per-instance volumes stay spread across hosts', hint: showHint(set[0]) };
@@ -113,7 +114,7 @@ export function whySeparate(state: ClusterState, volume: Volume): FailoverObstac
       hint: `to unpin it: skep volume standby ${volumeText(volume)} --any-host`,
     };
 
-  const separation = own.map((one) => periodicSyncOf(one)?.separation).find(Boolean);
+  const separation = own.map((volume) => periodicSyncOf(volume)?.separation).find(Boolean);
   const { text, hint } = separation ?? volume.failover?.obstacle ?? {};
   if (text !== undefined) return { text, hint: hint ?? showHint(volume) };
 

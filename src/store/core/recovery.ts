@@ -42,7 +42,7 @@ export function awaitedService(state: ClusterState, instance: ActualLrp): Proces
   // A migration between two services has completed already, so the needs of the needs count too.
   const needed = new Set(all.find(({ guid }) => guid === instance.guid)?.needs);
   for (const name of needed) {
-    const service = all.find((one) => one.name === name);
+    const service = all.find((service) => service.name === name);
     if (service === undefined || service.guid === instance.guid) continue;
     if (instancesOf(state, service.guid).some(isOnItsWay)) return service.guid;
     for (const next of service.needs) needed.add(next);

@@ -69,6 +69,7 @@ export function edgeCertificates(state: ClusterState) {
     held === undefined ? [] : hosts.map((name) => ({ name, hosts: [name], serial: held.fingerprint })),
   );
   certificates.sort((a, b) => (a.name < b.name ? -1 : 1));
+
   const acmeHosts = uses
     .flatMap(({ certificate, hosts }) => (certificate.held?.source === 'own' ? [] : hosts))
     .filter((host) => sourceFor(host, settings) !== 'internal')

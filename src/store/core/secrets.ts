@@ -76,6 +76,7 @@ export function needsOf(state: ClusterState): ReadonlyMap<string, readonly Need[
     if (hasSecrets(task) && (task.state === 'PENDING' || task.state === 'RUNNING'))
       add({ guid: task.guid }, [task]);
   }
+
   for (const { value } of state.schedules.values())
     add({ guid: value.name, isSchedule: true }, [ownUsesOf(value.job)]);
   return needs;

@@ -23,10 +23,12 @@ export class SortedKeys<K extends string> implements KeysInOrder<K> {
       this.#chunks.push([key]);
       return;
     }
+
     const at = placeIn(chunk, key);
     if (chunk[at] === key) return;
     chunk.splice(at, 0, key);
     if (chunk.length <= chunkMax) return;
+
     // Keys that arrive in order only fill the last chunk, so a full chunk stays full.
     const isLast = place === this.#chunks.length - 1 && at === chunk.length - 1;
     this.#chunks.splice(place + 1, 0, chunk.splice(isLast ? chunkMax : chunkMax / 2));

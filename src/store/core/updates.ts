@@ -52,10 +52,12 @@ export function returnUpdate(
   const { change } = rollout;
   const who = by === undefined ? {} : { by };
   if (change.back !== undefined && by !== undefined) return { next: continueUpdate(rollout, change) };
+
   const before = lrpAt(state, desired, change.from);
   if (change.back !== undefined || before === undefined || change.from === change.to) {
     return { next: pauseUpdate(rollout, change, { at: now, ...who, problem }) };
   }
+
   const { pause: _pause, replacedAt: _replaced, canary: _canary, ...kept } = change;
   const { crowdedSince: _crowded, stopsFirst: _stops, ...rest } = rollout;
   const { atOnce = rollout.atOnce, steadyMs = change.steadyMs, noOverlap } = change.backPace ?? {};
@@ -75,6 +77,7 @@ export function returnUpdate(
   const lrp = redefineLrp(republished, definedBy(before), change.from, now);
   const record = state.definitions.get(desired.guid)?.get(change.to);
   if (record === undefined) return { next, lrp };
+
   const failed = {
     at: now,
     text: problem.text,

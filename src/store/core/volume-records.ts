@@ -42,7 +42,7 @@ class Namers<Guid extends string> {
   of(name: string): Guid[] {
     const parts = name.split('.');
     const names = parts.map((_, last) => parts.slice(0, last + 1).join('.'));
-    return [...new Set(names.flatMap((one) => [...(this.#byName.get(one)?.keys() ?? [])]))].sort();
+    return [...new Set(names.flatMap((name) => [...(this.#byName.get(name)?.keys() ?? [])]))].sort();
   }
 
   #count(guid: Guid, work: WithMounts, step: number): void {
@@ -113,6 +113,7 @@ export class VolumeRecords implements VolumeState {
       keys?.delete(key);
       if (keys?.size === 0) this.byCell.delete(cellId);
     }
+
     for (const cellId of cellsOf(record?.value)) {
       touched.volumeCells.add(cellId);
       this.byCell.set(cellId, (this.byCell.get(cellId) ?? new Set<string>()).add(key));

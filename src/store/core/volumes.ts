@@ -119,7 +119,7 @@ export function usersOf(state: ClusterState, id: VolumeId): VolumeUser[] {
     if (lrp === undefined) return [];
     const [{ sidecar, mount } = {}] = containersMounting(lrp, id);
     const own = mount && sidecar !== undefined && { sidecar, path: mount.path };
-    return user('lrp', guid, usesByLrp(state, lrp, id)).map((one) => ({ ...one, ...own }));
+    return user('lrp', guid, usesByLrp(state, lrp, id)).map((user) => ({ ...user, ...own }));
   });
   const tasks = state.volumes.tasksNaming(id.name).flatMap((guid) => {
     const task = state.tasks.get(guid)?.value;
@@ -132,7 +132,7 @@ export function usersOf(state: ClusterState, id: VolumeId): VolumeUser[] {
     if (mounts === undefined) return [];
     const domain = (job.kind === 'image' ? job.task : state.desired.get(job.service)?.value)?.domain ?? '';
     const uses = volumesOf({ domain, mounts }).filter((use) => isSameVolume(use, id));
-    return user('task', name, uses).map((one) => ({ ...one, isSchedule: true as const }));
+    return user('task', name, uses).map((user) => ({ ...user, isSchedule: true as const }));
   });
   return [...lrps, ...tasks, ...schedules];
 }
@@ -174,6 +174,7 @@ function mountedWith(state: ClusterState, user: VolumeUser, id: VolumeId): Volum
     user.kind === 'lrp' ? state.desired.get(user.guid as ProcessGuid) : state.tasks.get(user.guid as TaskGuid)
   )?.value;
   if (work === undefined) return [];
+
   const stem = volumesOf(work).find(
     ({ mount, name }) => mount.each === true && id.name.startsWith(`${name}.`),
   );

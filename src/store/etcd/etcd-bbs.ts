@@ -34,6 +34,7 @@ export function etcdBbs({ endpoints, clock, log, rng, ...access }: EtcdBbsOption
   const committer = new EtcdCommitter(connections);
   const leases = new EtcdLeases(connections);
   const reset = bufferReset(clock, () => leases.grant(1_000, new AbortController().signal));
+
   return {
     follow: (observer, { signal }) => followEtcd({ connections, reader, clock, log, rng }, observer, signal),
     read: (keys, { signal, isImpatient }) => reader.read(keys, signal, isImpatient),

@@ -72,6 +72,7 @@ export class EtcdCommitter {
     if (alone) return mutations.map((only) => outcomeOf(only, answer, answer.revision));
     if (!answer.succeeded) throw fenced(fence);
     if (answer.inner.length !== mutations.length) throw incomplete(answer, mutations.length);
+
     return answer.inner.map((inner, place) =>
       outcomeOf(mutations[place] as Mutation, inner, answer.revision),
     );

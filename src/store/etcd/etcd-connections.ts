@@ -147,6 +147,7 @@ export class EtcdConnections {
     const what = `${policy.what} on ${endpoint.address}`;
     const othersLeft = repeatable && tries < this.#endpoints.length;
     const deadlineMs = othersLeft ? Math.min(leftMs, attemptMs) : leftMs;
+
     return new Promise<T>((resolve, reject) => {
       const settled = (): void => {
         late.cancel();
@@ -165,6 +166,7 @@ export class EtcdConnections {
         if (started && !isConnected(started.connection)) giveUp(lateFailure(what, connectMs, 'refused'));
       });
       signal.addEventListener('abort', abort, { once: true });
+
       const taken = (value: T): void => {
         settled();
         resolve(value);

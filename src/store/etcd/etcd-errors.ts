@@ -75,8 +75,8 @@ export function toFailure(error: unknown, what: string): StoreFailure {
   const text = String(details || message || error);
   const row = byText.find(({ says }) => says.test(text)) ?? byStatus.get(Number(code));
   const hint = row?.hint === undefined ? {} : { hint: row.hint };
-  const said = `etcd: ${what}: ${plainly(text)}`;
-  return new StoreFailure(row?.kind ?? 'final', row?.code ?? 'Internal', said, { ...hint, cause: error });
+  const detail = `etcd: ${what}: ${plainly(text)}`;
+  return new StoreFailure(row?.kind ?? 'final', row?.code ?? 'Internal', detail, { ...hint, cause: error });
 }
 
 /** The error for a call without an answer in time. */

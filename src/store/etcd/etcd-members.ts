@@ -62,8 +62,8 @@ class EtcdMembers implements OwnMembers {
     if (this.#last !== undefined && askedAtMs - this.#last.askedAtMs < maxAgeMs) return this.#last.members;
     const raftIndex = maxAgeMs === 0 ? undefined : await this.#raftIndex(signal, maxAgeMs);
     if (raftIndex !== undefined && raftIndex === this.#last?.raftIndex) return this.#last.members;
-    const told = await this.#call('list the members', signal, cluster.list, {});
-    const members = told.members.toSorted((a, b) => (a.server < b.server ? -1 : 1));
+    const response = await this.#call('list the members', signal, cluster.list, {});
+    const members = response.members.toSorted((a, b) => (a.server < b.server ? -1 : 1));
     if (changes === this.#changes) this.#last = { askedAtMs, raftIndex, members };
     return members;
   }
@@ -83,6 +83,7 @@ class EtcdMembers implements OwnMembers {
     if (there && (there.server === '' || there.server === server)) {
       return clusterOf(members, server, peerUrl);
     }
+
     refuseAdd(members, server, peerUrl);
     try {
       const learner = { peerUrls: [peerUrl], learner: true };
@@ -132,15 +133,16 @@ class EtcdMembers implements OwnMembers {
     const others = (await this.list({ signal })).filter(({ id }) => id !== member.id).map(({ id }) => id);
     const what = `cannot defragment etcd on ${server}`;
     const call = { clock: this.#clock, signal, deadlineMs: defaults.etcdCallMs, what };
+
     return await this.#with(member, async (client) => {
       const before = await client.call(maintenance.status, {}, call);
       await client.call(maintenance.defragment, {}, { ...call, deadlineMs: defaults.defragmentMs });
       const after = await client.call(maintenance.status, {}, call);
       const { alarms } = await client.call(maintenance.alarm, everyAlarm, call);
-      for (const one of alarms) {
+      for (const alarm of alarms) {
         // The alarm of another member is not ended here. The alarm of a removed member is.
-        if (one.alarm !== alarmType.NOSPACE || others.includes(one.memberId)) continue;
-        await client.call(maintenance.alarm, { ...one, action: alarmAction.DEACTIVATE }, call);
+        if (alarm.alarm !== alarmType.NOSPACE || others.includes(alarm.memberId)) continue;
+        await client.call(maintenance.alarm, { ...alarm, action: alarmAction.DEACTIVATE }, call);
       }
       return { beforeBytes: before.dbSizeBytes, afterBytes: after.dbSizeBytes };
     });
@@ -210,6 +212,7 @@ function refuseAdd(members: readonly Member[], server: string, peerUrl: string):
       },
     );
   }
+
   const learner = members.find((member) => member.learner);
   if (learner) {
     throw new SkepError(

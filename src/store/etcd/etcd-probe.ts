@@ -26,18 +26,20 @@ export async function probeEtcd(options: EtcdProbeOptions): Promise<EtcdMetrics>
   try {
     const text = await callMember(call, () => metricsOf(options));
     // Only a quorum tells of alarms: a member that is cut off has its metrics all the same.
-    const [unhealthy, told] = await Promise.all([
+    const [unhealthy, response] = await Promise.all([
       askHealth(options),
       client.call(maintenance.alarm, everyAlarm, call).catch(() => undefined),
     ]);
     signal.throwIfAborted();
-    const alarms = told?.alarms ?? [];
+
+    const alarms = response?.alarms ?? [];
     const p99Ms = (name: string): number | undefined => {
       const seconds = histogramQuantile(text, name, 0.99);
       return seconds === undefined ? undefined : seconds * 1_000;
     };
+
     return {
-      unhealthy: unhealthy || (told === undefined ? 'it cannot reach a quorum of servers' : ''),
+      unhealthy: unhealthy || (response === undefined ? 'it cannot reach a quorum of servers' : ''),
       version: metricLabel(text, 'etcd_server_version', 'server_version') ?? 'unknown',
       hasLeader: metricValue(text, 'etcd_server_has_leader') === 1,
       dbBytes: metricValue(text, 'etcd_mvcc_db_total_size_in_bytes') ?? 0,
@@ -85,6 +87,7 @@ function get(
   };
   const start = secured === undefined ? httpRequest : httpsRequest;
   const within = AbortSignal.any([signal, AbortSignal.timeout(deadlineMs)]);
+
   return new Promise((resolve, reject) => {
     const asked = start(`${clientUrl}${path}`, { ...secured, agent: false, signal: within }, (response) => {
       const chunks: Buffer[] = [];

@@ -75,6 +75,7 @@ async function inspect(pid: number, binary: string, dataDir: string): Promise<Et
     // It has ended meanwhile.
     return undefined;
   }
+
   const [command = '', ...args] = words;
   if (basename(command) !== basename(binary)) return undefined;
   if (!args.includes(`--data-dir=${etcdDataDirectory(dataDir)}`)) return undefined;
@@ -101,6 +102,7 @@ export async function spawnEtcd(
     });
     const ended = exitOf(child);
     const pid = await pidOf(child, binary);
+
     // A running etcd must not keep the agent from ending.
     child.unref();
     const started = { pid, startTime: statOf(pid)?.startTime ?? 0, args, ended };

@@ -89,6 +89,7 @@ export class EtcdReader {
         limit = Math.ceil(limit / 2);
         continue;
       }
+
       if (revision === 0) revision = page.revision;
       yield { ...page, revision };
       const last = page.records.at(-1);

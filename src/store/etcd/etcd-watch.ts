@@ -54,6 +54,7 @@ export async function watch(request: WatchRequest): Promise<void> {
       stop = resolve;
       signal.addEventListener('abort', stop, { once: true });
       liveness = new Liveness(request, stream, reject);
+
       const { heard } = liveness;
       const take = collector(request);
       stream.on('error', (error) => reject(toFailure(error, `watch on ${endpoint.address}`)));
@@ -124,12 +125,14 @@ class Liveness {
     this.#clock = request.clock;
     this.#stream = stream;
     this.#heardAt = this.#clock.monotonic();
+
     const tick = (): void => {
       const now = this.#clock.monotonic();
       this.#heardAt = Math.min(now, this.#heardAt + Math.max(0, now - this.#dueAt));
       const silence = now - this.#heardAt;
       const leftMs = (this.#catchesUp ? catchUpMs : silentMs) - silence;
       if (leftMs <= 0) return reject(lateFailure(`watch on ${request.endpoint.address}`, silence, 'lost'));
+
       this.#probe();
       const isLate = silence > probeEveryMs + askAgainMs;
       const waitMs = Math.min(leftMs, isLate ? askAgainMs : toNextBeat(this.#clock, probeEveryMs));

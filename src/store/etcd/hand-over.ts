@@ -103,6 +103,7 @@ export async function logTail(dataDir: string, fromByte: number): Promise<string
   const size = await logSize(dataDir);
   const start = Math.max(size < fromByte ? 0 : fromByte, size - tailBytes);
   if (size <= start) return '';
+
   const file = await open(etcdLogPath(dataDir), 'r');
   try {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(size - start), 0, size - start, start);

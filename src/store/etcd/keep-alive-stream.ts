@@ -62,6 +62,7 @@ export class KeepAlives {
     extension.questions.add(question);
     this.#queue.set(leaseId, extension);
     this.#send();
+
     const takeBack = (suspect: boolean): void => {
       const { questions, lane } = extension;
       if (!questions.delete(question)) return;

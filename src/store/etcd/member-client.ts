@@ -63,8 +63,8 @@ export async function callMember<T>(
   } catch (error) {
     if (signal.aborted) throw signal.reason;
     if (error instanceof SkepError) throw error;
-    const said = (error as Partial<ServiceError>).details || messageOf(error);
-    throw new SkepError('Unavailable', `${what}: ${plainly(said)}`, { hint: hints.failed, cause: error });
+    const detail = (error as Partial<ServiceError>).details || messageOf(error);
+    throw new SkepError('Unavailable', `${what}: ${plainly(detail)}`, { hint: hints.failed, cause: error });
   }
 }
 
@@ -119,7 +119,7 @@ export function memberStatus(options: {
       if (last !== undefined && askedAtMs - last.askedAtMs < maxAgeMs) return last.status;
       const call = { clock: options.clock, signal, deadlineMs: defaults.etcdProbeMs, what };
       const { header, errors, ...rest } = await client.call(maintenance.status, {}, call);
-      const isFull = errors.some((one) => one.includes('NOSPACE'));
+      const isFull = errors.some((message) => message.includes('NOSPACE'));
       const status = { ...rest, memberId: header.memberId, isFull };
       last = { askedAtMs, status };
       return status;

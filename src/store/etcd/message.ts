@@ -128,6 +128,7 @@ export function message<T extends object>(
     }
     return value;
   };
+
   return {
     encode: (value) => {
       const writer = Writer.create();

@@ -64,6 +64,7 @@ async function portOwner(address: string, port: number): Promise<string | undefi
   );
   const inode = listenerInode(tables.join('\n'), address, port);
   if (inode === undefined) return undefined;
+
   for (const entry of await readdir('/proc')) {
     if (/^\d+$/.test(entry) && (await holds(entry, `socket:[${inode}]`))) {
       const name = (await readFile(`/proc/${entry}/comm`, 'utf8').catch(() => 'a process')).trim();

@@ -41,6 +41,7 @@ function pollWaits({ clock, watch }: RaftElectionOptions, longMs: number, until:
     isStirred = true;
     rest.end();
   }, until);
+
   return async (signal) => {
     if (!isStirred) await rest.take(waitMs < longMs ? waitMs : toNextBeat(clock, longMs));
     waitMs = isStirred ? shortMs : Math.min(2 * waitMs, longMs);
@@ -70,6 +71,7 @@ function ruleOf(options: RaftElectionOptions, until: AbortSignal): Rule {
         const leaseMs = defaults.raftLeaderLeaseMs;
         return { over, raftTerm, leaseMs, ...raftWatch(options, raftTerm) };
       }
+
       followed = { raftTerm: status.raftTerm, atMs: clock.monotonic() };
       const mayStandIn = !status.learner && status.leaderId !== '0';
       return mayStandIn && (await vacancy.lasts(signal)) ? standIn(status) : undefined;
@@ -100,11 +102,13 @@ function vacancyWatch({ bbs, clock, rng }: RaftElectionOptions): VacancyWatch {
       if (clock.monotonic() < lookAtMs) return false;
       // A random wait, so that not all servers try at the same moment.
       lookAtMs = clock.monotonic() + Math.round(defaults.leaderKeyPollMs * (0.75 + rng.next() / 2));
+
       const record = await readLeader(bbs, clock, signal);
       if (record !== undefined) {
         vacantSinceMs = undefined;
         return false;
       }
+
       const vacantBefore = vacantSinceMs !== undefined;
       vacantSinceMs ??= clock.monotonic();
       return vacantBefore;

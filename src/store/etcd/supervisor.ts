@@ -215,6 +215,7 @@ class Supervision implements EtcdSupervisor {
       log.warn('etcd.restarted_for_options', { pid: living.pid, options: differ });
       await endEtcd(living, clock);
     }
+
     const refusal = await probeDiskWrite(dataDir);
     if (refusal !== undefined) throw refusal;
     if (this.#mustBeginAnew) await this.#beginAnew();
@@ -222,6 +223,7 @@ class Supervision implements EtcdSupervisor {
     await assertPortFree(clientUrl, 'etcdClientPort');
     await assertPortFree(peerUrl, 'etcdPeerPort');
     this.#logStart = await logSize(dataDir);
+
     const started = await spawnEtcd(binary, dataDir, wanted);
     log.info('etcd.started', { pid: started.pid, clientUrl, peerUrl });
     this.#favour(started.pid);
@@ -268,6 +270,7 @@ class Supervision implements EtcdSupervisor {
         process = await this.#tryObtain();
         continue;
       }
+
       failures = clock.monotonic() - since >= steadyAfterMs ? 1 : failures + 1;
       const waitMs = failures === 1 ? 0 : backoffMs(restartBackoff, failures - 1, rng);
       this.#failed(failure);
@@ -379,6 +382,7 @@ class Supervision implements EtcdSupervisor {
       next = { state: 'starting', reason: `etcd is running but not ready yet: ${messageOf(error)}` };
     }
     if (signal.aborted) return;
+
     if (next.state === 'running') this.#failure = undefined;
     if (next.state !== this.#health.state) {
       this.#options.log.info('etcd.health', { state: next.state, reason: next.reason });

@@ -37,12 +37,14 @@ export function encodeTxn({ mutations, alone, fence, asks, gone }: TxnQuestion):
     for (const mutation of mutations) writeMutation(writer, mutation, asks);
     return writer.finish(true) as Buffer;
   }
+
   if (fence !== undefined) writeComparison(writer, fence);
   for (const mutation of mutations) {
     writer.uint32(TxnRequest.success).fork().uint32(RequestOp.request_txn).fork();
     writeMutation(writer, mutation, asks);
     writer.ldelim().ldelim();
   }
+
   if (gone !== undefined)
     writeOperation(writer, TxnRequest.success, RequestOp.request_delete_range, gone.from, gone.to);
   return writer.finish(true) as Buffer;
@@ -62,6 +64,7 @@ function writeMutation(writer: Writer, { compare: all, puts, deletes }: Mutation
     if (leaseId !== undefined) writer.uint32(PutRequest.lease).int64(leaseId);
     writer.ldelim().ldelim();
   }
+
   for (const key of deletes ?? [])
     writeOperation(writer, TxnRequest.success, RequestOp.request_delete_range, key);
   if (!asks) return;

@@ -32,6 +32,7 @@ export async function exportVolume(work: Work, socket: Socket, { volume, pauseLi
   const { cell, files, signal } = work;
   const { folders } = cell.volumes;
   await cell.volumes.dataPath(volume);
+
   const write = clientWriter(work, socket);
   const pack = async ([folder = '']: readonly string[]): Promise<true> => {
     work.report('sending the archive');

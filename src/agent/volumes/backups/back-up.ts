@@ -78,27 +78,27 @@ async function readTogether(work: Work, readers: readonly VolumeReader[], limitM
   // No restic may still run when the pause ends, or when the next pass begins.
   const each = async (read: (reader: VolumeReader, place: number) => Promise<void>): Promise<void> => {
     const ends = await Promise.allSettled(
-      readers.map((one, place) => turns.run(() => read(one, place), work.signal)),
+      readers.map((reader, place) => turns.run(() => read(reader, place), work.signal)),
     );
     for (const end of ends) if (end.status === 'rejected') throw end.reason;
   };
   const readCopies = async (folders: readonly string[], { result, at, pausedMs }: Paused<Listing[]>) => {
-    await each((one, place) => one.readCopy(folders[place] ?? '', result[place] ?? new Map(), at));
+    await each((reader, place) => reader.readCopy(folders[place] ?? '', result[place] ?? new Map(), at));
     return pausedMs;
   };
 
   const way = await chooseWay(work, volumes);
   if (way !== 'in place') {
-    await each((one) => one.flush());
+    await each((reader) => reader.flush());
     const how = { limitMs, isSnapshot: way === 'snapshot' };
     const ofCopies = await withCopies(work, volumes, how, readCopies).catch(unlessHostLacks);
     if (ofCopies !== undefined) return ofCopies;
   }
 
   const { pausedMs } = await inPasses(work, volumes, limitMs, {
-    prepare: () => each((one) => one.prepare()),
-    live: () => each((one) => one.readLive()),
-    paused: (within) => each((one) => one.readPaused(within)),
+    prepare: () => each((reader) => reader.prepare()),
+    live: () => each((reader) => reader.readLive()),
+    paused: (within) => each((reader) => reader.readPaused(within)),
   });
   return pausedMs;
 }

@@ -27,9 +27,9 @@ export async function measure({ cell, signal }: Work, { volumes }: AskOf<'measur
 export async function copyVolumes(work: Work, ask: Ask): Promise<Copied> {
   const { volumes } = work.cell;
   const clonable: Copy[] = [];
-  for (const one of ask.copies) {
-    await volumes.dataPath(one.volume);
-    if (await volumes.canSnapshot(one.volume.data)) clonable.push(one);
+  for (const copy of ask.copies) {
+    await volumes.dataPath(copy.volume);
+    if (await volumes.canSnapshot(copy.volume.data)) clonable.push(copy);
   }
 
   const attempt = (snapshots: readonly Copy[]): Promise<Copied> =>
@@ -51,10 +51,10 @@ export async function copyVolumes(work: Work, ask: Ask): Promise<Copied> {
 /** Checks the room, and copies. Returns how long the pause took. */
 async function copyInPasses(work: Work, ask: Ask, snapshots: readonly Copy[]): Promise<number> {
   const { cell, signal } = work;
-  const copies = ask.copies.map((one) => ({
-    volume: one.volume,
-    to: one.set.id,
-    isSnapshot: snapshots.includes(one),
+  const copies = ask.copies.map((copy) => ({
+    volume: copy.volume,
+    to: copy.set.id,
+    isSnapshot: snapshots.includes(copy),
   }));
   let bytes = 0;
   for (const { volume, isSnapshot } of copies)

@@ -162,7 +162,7 @@ export class BackupService implements StreamService<BackupAsk> {
   }: AskOf<'completeSet' | 'fetchBackup'>): Promise<string[]> {
     const { folders } = this.#cell.volumes;
     const current = (await folders.list()).find(
-      (one) => one.volumeId === volumeId && one.hasCounted === true && one.replacedIn === undefined,
+      (set) => set.volumeId === volumeId && set.hasCounted === true && set.replacedIn === undefined,
     );
     const root = current && folders.pathOf(current.id);
     return (await this.#imageFiles?.lackedBy(folders.pathOf(id), root, joined)) ?? [];
@@ -202,6 +202,7 @@ async function fetchBackup(
       ? { bytes }
       : backupsAmong(await repository.snapshots()).find(({ id }) => id === backupId);
   if (backup === undefined) throw new SkepError('ResourceNotFound', `backup ${backupId} no longer exists`);
+
   await requireRoom(work, backup.bytes);
   await fillSet(work, set, async (folder) => {
     const restored = new AbortController();

@@ -24,7 +24,7 @@ export async function tidyRepository(
   repository: OpenRepository,
   { volume, keep, verifyPercent, spared = [] }: AskOf<'tidyBackups'>,
 ): Promise<void> {
-  const own = (await repository.snapshots()).filter((one) => one.volume === volumeText(volume));
+  const own = (await repository.snapshots()).filter((snapshot) => snapshot.volume === volumeText(volume));
 
   if (verifyPercent !== undefined) {
     work.report('verifying the repository');

@@ -90,6 +90,7 @@ export class VolumeReader {
     if (this.#whole === undefined)
       throw new SkepError('Internal', 'could not read the volume in a consistent state');
     await this.repository.finish(this.#whole);
+
     const before = new Set(backupsAmong(this.#known).map(({ id }) => id));
     const made = backupsAmong(await this.repository.snapshots()).find(
       ({ id, volume }) => volume === volumeText(this.ask.volume) && !before.has(id),

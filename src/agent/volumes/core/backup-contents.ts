@@ -51,8 +51,10 @@ export class Contents {
 
   requireSame(id: string, restored: Contents): void {
     if (restored.#sum === this.#sum) return;
-    const [held, wrote] = [this, restored].map((one) => `${one.#entries} entries, ${one.#bytes} bytes`);
-    const message = `the restored data (${wrote}) does not match backup ${id} (${held})`;
+    const [backedUp, wrote] = [this, restored].map(
+      (contents) => `${contents.#entries} entries, ${contents.#bytes} bytes`,
+    );
+    const message = `the restored data (${wrote}) does not match backup ${id} (${backedUp})`;
     throw new SkepError('ResourceConflict', message, { hint: 'try again, or restore another backup' });
   }
 

@@ -34,19 +34,20 @@ export interface Changes {
 }
 
 /** @param mapped inodes of files that a process has mapped for writing */
-export function changesBetween(held: Held, source: Listing, mapped?: ReadonlySet<string>): Changes {
+export function changesBetween(previous: Held, source: Listing, mapped?: ReadonlySet<string>): Changes {
   const files = new Map<string, Directory>();
-  const gone = [...held.listing.keys()].filter((path) => !source.has(path) && source.has(parentOf(path)));
+  const gone = [...previous.listing.keys()].filter((path) => !source.has(path) && source.has(parentOf(path)));
   const busy = new Set(gone.map(parentOf));
   for (const [path, directory] of source) {
-    const old = held.listing.get(path);
-    if (old === directory && directory.changedAt < held.since && !directory.hasMapped && !busy.has(path))
+    const old = previous.listing.get(path);
+    if (old === directory && directory.changedAt < previous.since && !directory.hasMapped && !busy.has(path))
       continue;
+
     const { changed, goneFiles } = old
-      ? compareFiles(old, directory, held.since, mapped)
+      ? compareFiles(old, directory, previous.since, mapped)
       : { changed: directory };
-    for (const one of goneFiles ?? []) gone.push(one);
-    const isNews = old?.record !== directory.record || ctimeOf(ownEntry(directory)) >= held.since;
+    for (const file of goneFiles ?? []) gone.push(file);
+    const isNews = old?.record !== directory.record || ctimeOf(ownEntry(directory)) >= previous.since;
     if (isNews || goneFiles?.length !== 0) busy.add(path);
     if (busy.has(path) || changed.fileCount > 0) files.set(path, changed);
   }
@@ -77,6 +78,7 @@ function withOtherNames(files: Listing, source: Listing): Listing {
     for (const { inode, links } of directory.hasLinks ? filesOf(directory) : [])
       lacking.set(inode, (lacking.get(inode) ?? links) - 1);
   if (![...lacking.values()].some((names) => names > 0)) return files;
+
   const all = new Map<string, Directory>();
   for (const [path, directory] of source) {
     const changed = files.get(path);

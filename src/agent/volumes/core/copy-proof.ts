@@ -118,6 +118,7 @@ export class Digests {
         linked.set(inode, { names: others.names + 1, sum: withText(others.sum, path) });
       }
     }
+
     // The other names of a file may lie outside the directory.
     for (const file of linked.values()) if (file.names > 1) sum = withText(sum, `linked ${file.sum}`);
     return { text: `${entries}-${sum}`, fingerprint: `${entries}-${fingerprint}` };
@@ -195,6 +196,7 @@ export class Digests {
     const key = fileKey(file);
     const digest = this.#digestOf(key);
     if (digest === undefined) return false;
+
     const second = comparableSecond(file.mtime);
     part.sum = withText(part.sum, `f ${rights} ${size} ${second} ${digest} ${path}`);
     part.fingerprint = sumOf(part.fingerprint, oldHash(`${size} ${second} ${path}`));

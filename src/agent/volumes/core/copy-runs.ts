@@ -127,8 +127,8 @@ export function isWorthACopy(
   volumes: readonly Pick<Totals, 'entries' | 'diskBytes'>[],
   { freeBytes, freeInodes }: { readonly freeBytes: number; readonly freeInodes: number },
 ): boolean {
-  const entries = volumes.reduce((sum, one) => sum + one.entries, 0);
-  const bytes = volumes.reduce((sum, one) => sum + one.diskBytes, 0);
+  const entries = volumes.reduce((sum, volume) => sum + volume.entries, 0);
+  const bytes = volumes.reduce((sum, volume) => sum + volume.diskBytes, 0);
   const fitsWell = bytes <= freeBytes / 4 && entries <= freeInodes / 4;
   return entries >= 20_000 && bytes <= entries * 32 * 1_024 && fitsWell;
 }

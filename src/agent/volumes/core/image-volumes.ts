@@ -78,13 +78,13 @@ export function notesOf(
 /** Finds what the same instance left earlier in this directory. That must not come back when the newer data is gone. */
 export const replacedBy = (note: NotedVolume, all: Iterable<NotedVolume>): NotedVolume[] =>
   [...all].filter(
-    (one) =>
+    (other) =>
       note.leftAt === undefined &&
-      one.leftAt !== undefined &&
-      (one.fate ?? one.joins) === undefined &&
-      userText(one) === userText(note) &&
-      one.target === note.target &&
-      one.definition === note.definition,
+      other.leftAt !== undefined &&
+      (other.fate ?? other.joins) === undefined &&
+      userText(other) === userText(note) &&
+      other.target === note.target &&
+      other.definition === note.definition,
   );
 
 interface Heir extends User {

@@ -94,5 +94,5 @@ function keptRecords({ record, quietInodes }: OpenDirectory, before: Directory |
   if (before === undefined || quietInodes.length === 0) return [];
   if (inodeOf(before.record) !== inodeOf(record)) return [];
   const quiet = new Set(quietInodes);
-  return recordsOf(before).filter((one) => quiet.has(inodeOf(one)));
+  return recordsOf(before).filter((record) => quiet.has(inodeOf(record)));
 }

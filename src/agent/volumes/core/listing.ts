@@ -101,8 +101,8 @@ export function makeDirectory(
   let changedAt = ctimeOf(own);
   let inodeSum = 0;
   let hasLinks = false;
-  for (const one of records) {
-    const [inode, links, blocks, ctime] = one.split(' ', 4);
+  for (const record of records) {
+    const [inode, links, blocks, ctime] = record.split(' ', 4);
     inodeSum += Number(inode);
     hasLinks ||= links !== '1';
     diskBytes += Number(blocks) * 512;

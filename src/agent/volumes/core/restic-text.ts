@@ -86,7 +86,7 @@ export function snapshotsIn(json: string): Snapshot[] {
   const all = taggedIn(json).flatMap(({ id, at, tags }): Snapshot[] => {
     if (!tags.includes(backupTag) && !tags.includes(unfinishedTag)) return [];
     const values = (name: string): string[] =>
-      tags.flatMap((one) => (one.startsWith(`${name}=`) ? [one.slice(name.length + 1)] : []));
+      tags.flatMap((tag) => (tag.startsWith(`${name}=`) ? [tag.slice(name.length + 1)] : []));
     const writers = values('lrp').map((text) => {
       const [guid = '', definition, image = ''] = text.split('#');
       return { guid, definition: Number(definition) || 0, image };
@@ -95,6 +95,7 @@ export function snapshotsIn(json: string): Snapshot[] {
       const [service, index, name] = text.split('#');
       return recordedHostnameSchema.safeParse({ service, index: Number(index), name }).data ?? [];
     });
+
     return [
       {
         id,
@@ -160,6 +161,7 @@ export function resticVariables(target: BackupTarget, { password, s3 }: BackupKe
   if (target.kind === 'sftp') return { ...common, RESTIC_REPOSITORY: `sftp:${sshAlias}:${target.path}` };
   // Without keys restic would ask the metadata service of a cloud for those of the host.
   if (s3 === undefined) throw new SkepError('InvalidRequest', 'an S3 target requires an access key');
+
   return {
     ...common,
     RESTIC_REPOSITORY: `s3:${target.url}`,
@@ -246,11 +248,12 @@ export function lastingFailure(target: string, line: string, sshSaid: () => stri
 
 /** Why restic has failed, from the end of its standard error and from the log of ssh. */
 export function resticFailure(target: string, raw: string, sshSaid = ''): SkepError {
-  const said = raw.split('\n').map(plain).join('\n');
-  const [, code, text] = failures.find(([pattern]) => pattern.test(sshSaid + said)) ?? [];
+  const output = raw.split('\n').map(plain).join('\n');
+  const [, code, text] = failures.find(([pattern]) => pattern.test(sshSaid + output)) ?? [];
   if (code !== undefined) return new SkepError(code, `${target} ${text}`);
+
   // Some errors end with a stack trace.
-  const lines = said.split('\n').filter((line) => !/^(\t.*|\S+\.\S+|)$/.test(line));
+  const lines = output.split('\n').filter((line) => !/^(\t.*|\S+\.\S+|)$/.test(line));
   const last = lines.find((line) => line.startsWith('Fatal:')) ?? lines.at(-1);
   // A line about one file says more than the last one, which only says that it has failed.
   const reasons = new Set([lines.find((line) => /error/i.test(line)) ?? last, last]);

@@ -67,8 +67,8 @@ export function writersWith(
   writer: DiskWriter,
 ): DiskWriter[] | undefined {
   const textOf = ({ lrp, lrpEpoch, definition, image, restoredAt, sidecars = [] }: DiskWriter): string =>
-    [lrp, lrpEpoch, definition, restoredAt, image, ...sidecars.map((one) => one.image)].join(' ');
-  if (writers.some((one) => textOf(one) === textOf(writer))) return undefined;
+    [lrp, lrpEpoch, definition, restoredAt, image, ...sidecars.map((sidecar) => sidecar.image)].join(' ');
+  if (writers.some((other) => textOf(other) === textOf(writer))) return undefined;
   return [...writers.filter(({ lrp }) => lrp !== writer.lrp), writer].slice(-diskWritersMax);
 }
 

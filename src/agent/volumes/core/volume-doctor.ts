@@ -16,12 +16,14 @@ export function volumeDirectoryCheck(folder: Found<VolumeDirectoryFacts>): Check
   const id = 'volumes.folder';
   if ('missing' in folder)
     return check(id, 'bad', folder.missing, 'mount the disk that contains cell.volumeDir');
+
   const { path, isReadOnly, freeBytes, canSnapshot } = folder.found;
   if (isReadOnly) {
     const remedy =
       'mount the file system read-write. Under systemd, cell.volumeDir must be outside /home, /root, /usr and /etc';
     return check(id, 'bad', `${path} is read-only for the agent`, remedy);
   }
+
   const snapshots = canSnapshot
     ? 'snapshots are taken before updates'
     : 'snapshots and data rollback are unavailable (they require cell.volumeDir on XFS or btrfs)';

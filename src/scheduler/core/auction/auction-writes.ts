@@ -62,6 +62,7 @@ export function refusedEvents(written: readonly Refused[], now: Millis): Cluster
   const failed = unplaced(({ waiting, counts }) => counts && isLastTry(waiting));
   const rejected = unplaced(({ waiting, counts }) => counts && !isLastTry(waiting));
   const changed = unplaced(({ news }) => news);
+
   return [
     ...unplacedEvents(changed, now),
     ...rejectedEvents(rejected, now),

@@ -115,8 +115,8 @@ export function* auctionSteps(
   // Work that avoided a soft reservation may have taken the only room for other work.
   const unreserved = cells.map((cell) => ({ ...cell, softReserved: undefined }));
   const plain = yield* auctionSteps(unreserved, work, options, workPerStep);
-  const refused = new Set(run.unplaced.map((one) => one.work));
-  return plain.placements.some((one) => refused.has(one.work)) ? plain : result;
+  const refused = new Set(run.unplaced.map((refused) => refused.work));
+  return plain.placements.some((placement) => refused.has(placement.work)) ? plain : result;
 }
 
 function openAuction(cells: readonly AuctionCell[], work: readonly Work[], options: AuctionOptions): Auction {
@@ -129,6 +129,7 @@ function openAuction(cells: readonly AuctionCell[], work: readonly Work[], optio
   const pool = createPool(cells, perCell, conflicts.seatOf);
   const spread: Spread = createSpread(pool, cells, work, options.isSingle);
   const positions = new Map(pool.cellIds.map((cellId, position) => [cellId, position]));
+
   return {
     cells,
     pool,
@@ -158,6 +159,7 @@ function placeOne(run: Auction, work: Work): void {
     run.unplaced.push({ work, refusal: explainStartLimit(run.cells, run.starting) });
     return;
   }
+
   const own = liveFiltersOf(work, run.conflicts.anyRepels);
   const live = run.hasReserves && failoverCapacity.applies(work) ? [...own, failoverCapacity] : own;
   const layout = run.layouts.of(work);
@@ -166,6 +168,7 @@ function placeOne(run: Auction, work: Work): void {
     refuse(run, layout, work, live);
     return;
   }
+
   const placement = placementOf(run, layout, work, live, position);
   reserve(pool, position, work.resources, work.kind);
   run.placements.push(placement);
@@ -227,7 +230,7 @@ function bestOf(run: Auction, layout: Layout, work: Work, live: readonly Filter[
       run,
       layout,
       work,
-      (one) => !unheard.has(one) && (allows === undefined || allows(one)),
+      (candidate) => !unheard.has(candidate) && (allows === undefined || allows(candidate)),
     );
     if (position >= 0) return position;
   }
@@ -239,9 +242,15 @@ function bestKept(run: Auction, layout: Layout, work: Work, allows: Allows): num
   const dataOn = (work.kind === 'lrp' ? work.dataOn : undefined) ?? work.storage?.preferredHome;
   const withData = dataOn === undefined ? undefined : run.positions.get(dataOn);
   if (withData !== undefined) {
-    const position = bestAllowed(run, layout, work, (one) => one === withData && (allows?.(one) ?? true));
+    const position = bestAllowed(
+      run,
+      layout,
+      work,
+      (candidate) => candidate === withData && (allows?.(candidate) ?? true),
+    );
     if (position >= 0) return position;
   }
+
   const lastResort = work.kind === 'lrp' ? work.lastResort : undefined;
   if (lastResort !== undefined) {
     const isOther = (position: number): boolean =>
@@ -258,11 +267,16 @@ function bestAllowed(run: Auction, layout: Layout, work: Work, allows: Allows): 
   const best = bestScored(run, layout, work, allows);
   if (best < 0 || pool.cells[best]?.softReserved === undefined) return best;
 
-  const hasRoom = (one: number) =>
-    leavesFree(pool.cells[one]?.softReserved, work.resources, freeAt(pool, one));
+  const hasRoom = (candidate: number) =>
+    leavesFree(pool.cells[candidate]?.softReserved, work.resources, freeAt(pool, candidate));
   if (hasRoom(best) || !failoverCapacity.applies(work)) return best;
 
-  const other = bestScored(run, layout, work, (one) => hasRoom(one) && (allows?.(one) ?? true));
+  const other = bestScored(
+    run,
+    layout,
+    work,
+    (candidate) => hasRoom(candidate) && (allows?.(candidate) ?? true),
+  );
   run.hasDiverted ||= other >= 0;
   return other < 0 ? best : other;
 }
@@ -306,6 +320,7 @@ function bestForLrp(run: Auction, layout: Layout, work: LrpWork, allows: Allows)
       next = rank;
     }
     if (tied === 0) return -1;
+
     const isTied = (place: number): boolean => ranks[place] === next;
     if (tied > fewLeaves) improveWhole(run, layout, work, { best, spread, allows, isTied });
     else improveLeaves(run, layout, work, { best, spread, allows, isTied });
@@ -366,6 +381,7 @@ function bestOfFew(
     const place = at(layout.leafOf, position);
     if (place < 0 || !fits(pool, position, work.resources)) continue;
     if (allows !== undefined && !allows(position)) continue;
+
     const rank = ranks[place] as number;
     const same = spread.onCell.get(position) ?? 0;
     const score = base(position) + (added(pool, position, work.resources) + options.weights.locality * same);
@@ -392,6 +408,7 @@ function refuse(run: Auction, layout: Layout, work: Work, live: readonly Filter[
     run.unplaced.push({ work, refusal });
     return;
   }
+
   const lasting = work.needs === undefined ? live : live.filter((filter) => filter !== freeDevices);
   const allows = allowsOf(run.pool.seats, work, lasting);
   const preemption = run.preemptor.find(
@@ -403,6 +420,7 @@ function refuse(run: Auction, layout: Layout, work: Work, live: readonly Filter[
     run.unplaced.push({ work, refusal });
     return;
   }
+
   const { position, victims } = preemption;
   const cellId = run.pool.cellIds[position] as CellId;
   // Nobody else in this auction may take this room.
@@ -423,6 +441,7 @@ function refusalOf(run: Auction, work: Work, live: readonly Filter[]): Refusal {
   const key = `${classKey(work)}|${needKey(work.resources)}|${work.needs?.text}|${work.storage?.text}|${about}`;
   const known = run.refusals.get(key);
   if (known !== undefined) return known;
+
   const refusal = explainRefusal({ cells: run.cells, pool: run.pool, work, live });
   run.refusals.set(key, refusal);
   return refusal;

@@ -51,6 +51,7 @@ export function* orderBatchSteps(work: readonly Work[], isDistinct = false): Gen
       if (item.rules.sameCellAs !== undefined) followers.set(item.guid, item.rules.sameCellAs);
     }
   }
+
   const levels = [...byPriority].sort(([a], [b]) => b - a);
   const ordered: Work[][] = [];
   for (const [, { lrps, tasks }] of levels) ordered.push(yield* orderLevel(lrps, tasks, followers));
@@ -77,6 +78,7 @@ function* orderLevel(
     );
   });
   tasks.sort(byMemory);
+
   const split = lrps.findIndex((item) => item.index > 0 && !goesFirst(item));
   const firstCount = split === -1 ? lrps.length : split;
   return [...lrps.slice(0, firstCount), ...tasks, ...lrps.slice(firstCount)];

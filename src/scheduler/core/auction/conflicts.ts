@@ -32,6 +32,7 @@ export function createConflicts(
   };
   for (const { newVolumes, cellId } of cells) if (newVolumes !== undefined) settleVolumes(newVolumes, cellId);
   let anyRepels = cells.some(({ repels }) => repels !== undefined && repels.size > 0);
+
   return {
     get anyRepels() {
       return anyRepels;

@@ -4,7 +4,9 @@ import { type Constraint, labelOf, meets, parseConstraint, valueOn } from '../..
 import type { Filter } from './filter.ts';
 
 const unmetOn = (cell: AuctionCell, { rules }: Work): Constraint[] =>
-  (rules.constraints ?? []).flatMap((text) => parseConstraint(text) ?? []).filter((one) => !meets(cell, one));
+  (rules.constraints ?? [])
+    .flatMap((text) => parseConstraint(text) ?? [])
+    .filter((constraint) => !meets(cell, constraint));
 
 const textOf = ({ attribute, isEqual, value }: Constraint): string =>
   `${attribute} ${isEqual ? '==' : '!='} ${value}`;
@@ -16,15 +18,17 @@ function factOf(cell: AuctionCell, { attribute }: Constraint): string {
   return value === undefined ? 'the host does not have this label' : `it has ${value}`;
 }
 
-function changeOf({ cellId }: AuctionCell, one: Constraint, { rules }: Work): string {
+function changeOf({ cellId }: AuctionCell, constraint: Constraint, { rules }: Work): string {
   // Nobody can add a second cell of that name.
-  if (one.isEqual && ['node.id', 'node.hostname'].includes(one.attribute)) {
-    const copy = rules.sticky ? `stop the service, copy its data from ${one.value} to ${cellId}, and ` : '';
-    return `${copy}use ${cellId} in the constraint ${textOf(one)}`;
+  if (constraint.isEqual && ['node.id', 'node.hostname'].includes(constraint.attribute)) {
+    const copy = rules.sticky
+      ? `stop the service, copy its data from ${constraint.value} to ${cellId}, and `
+      : '';
+    return `${copy}use ${cellId} in the constraint ${textOf(constraint)}`;
   }
-  const label = labelOf(one.attribute);
-  if (label === undefined) return `add a host with ${textOf(one)}`;
-  const how = one.isEqual ? `${label}=${one.value}` : `--rm ${label}`;
+  const label = labelOf(constraint.attribute);
+  if (label === undefined) return `add a host with ${textOf(constraint)}`;
+  const how = constraint.isEqual ? `${label}=${constraint.value}` : `--rm ${label}`;
   return `change a host's labels, for example: skep host label ${cellId} ${how}`;
 }
 
@@ -35,10 +39,10 @@ export const constraints: Filter = {
   cause: ({ rules }) => ({ code: 'constraints', wanted: rules.constraints }),
   lack: ({ cell }, work) => ({
     lacks: unmetOn(cell, work)
-      .map((one) => `${textOf(one)} (${factOf(cell, one)})`)
+      .map((constraint) => `${textOf(constraint)} (${factOf(cell, constraint)})`)
       .join(', '),
     change: unmetOn(cell, work)
-      .map((one) => changeOf(cell, one, work))
+      .map((constraint) => changeOf(cell, constraint, work))
       .join('; and '),
   }),
 };

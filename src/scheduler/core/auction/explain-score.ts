@@ -47,6 +47,7 @@ export function scoredCell(context: ScoreContext, work: Work, position: number):
     // Tasks do not fill the first cells of a zone before the next ones.
     binPack: work.kind === 'task' ? 0 : weights.binPack * at(pool.placeInZone, position),
   };
+
   return {
     cellId,
     zone,

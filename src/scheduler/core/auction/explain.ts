@@ -47,6 +47,7 @@ export function explainRefusal({ cells, pool, work, live }: RefusedWork): Refusa
   const own = ownCellOf(work);
   if (own !== undefined && !pool.cellIds.includes(own)) return explainOwnCell(cells, work, own);
   if (pool.size === 0) return withChange(explainNoCell(cells), changeOf(undefined, undoable(cells, work)));
+
   const filters = [...fixedFilters.filter((filter) => filter.applies(work)), ...live];
   const counts: Record<string, number> = {};
   const count = (name: string): void => void (counts[name] = (counts[name] ?? 0) + 1);
@@ -71,12 +72,14 @@ export function explainRefusal({ cells, pool, work, live }: RefusedWork): Refusa
     }
     if (nearest === undefined || isNearer(obstacles, nearest.obstacles)) nearest = { seat, obstacles };
   }
+
   const cause =
     candidates > 0
       ? shortCause(counts, candidates)
       : filterCause(filters[deepest], work, homeState(cells, work, filters));
   const cellCount = own === undefined ? cells.length : 1;
   if (nearest === undefined) return refusedFor(cause, cellCount, counts);
+
   const lacks = lacksText(nearest, work);
   const refusal = refusedFor(atHome(cause, work, lacks), cellCount, counts);
   return withChange(
@@ -93,13 +96,13 @@ function atHome(cause: RefusalCause, work: Work, lacks: string): RefusalCause {
   return { code: 'volume-home', wanted: [home.volume], cellId: home.cellId, said: `lacks ${lacks}` };
 }
 
-function filterCause(filter: Filter | undefined, work: Work, said: string): RefusalCause {
+function filterCause(filter: Filter | undefined, work: Work, detail: string): RefusalCause {
   if (filter === undefined) return { code: 'none' };
   const cellId = ownCellOf(work);
   // Other cells may well have what its own cell lacks.
   return cellId !== undefined && needFilters.includes(filter)
-    ? { code: 'own-cell', cellId, said }
-    : filter.cause(work, said);
+    ? { code: 'own-cell', cellId, said: detail }
+    : filter.cause(work, detail);
 }
 
 /** What keeps work off one cell as it is now. */
@@ -123,6 +126,7 @@ export function lackOn(cell: AuctionCell, work: Work): CellLack {
   const { effort, lack } = obstacles;
   const lacks = obstacles.failed.map((filter) => filter.lack(seat, work));
   const amounts = obstacles.shortage.filter(([name]) => name !== 'memoryMb').map(amountText);
+
   return {
     free,
     others: [...lacks.map((each) => each.lacks), ...amounts],
@@ -201,6 +205,7 @@ function changeText({ seat, obstacles }: Near, work: Work): string {
     const change = `request fewer resources (${seat.cell.cellId} has ${all} in total), or add a larger host`;
     return [...parts, change].join('; and ') + swarmText(seat.cell, shortage);
   }
+
   const amounts = shortage.map(amountText).join(', ');
   const canAskLess = shortage.length > 0 && shortage.every(([name]) => name !== 'containers');
   if (amounts !== '') {
@@ -259,8 +264,8 @@ export const ownCellOf = (work: Work): CellId | undefined =>
 
 /** Its own cell is away, or takes nothing now. */
 function explainOwnCell(cells: readonly AuctionCell[], work: Work, cellId: CellId): Refusal {
-  const said = homeState(cells, work, []);
-  const refusal = refusedFor({ code: 'own-cell', cellId, said }, 1, { unusable: 1 });
+  const detail = homeState(cells, work, []);
+  const refusal = refusedFor({ code: 'own-cell', cellId, said: detail }, 1, { unusable: 1 });
   const mine = cells.filter((cell) => cell.cellId === cellId);
   const isAway = mine.length === 0;
   return withChange(
@@ -274,8 +279,8 @@ function explainNoCell(cells: readonly AuctionCell[]): Refusal {
   const unusable = cells.length;
   if (unusable === 0) return refusedFor({ code: 'no-cells' }, 0, {});
   const reasons = [...new Set(cells.map((cell) => `${cell.cellId}: ${cell.unusable ?? ''}`))].sort();
-  const said = someOf(reasons, 3, ';');
-  return refusedFor({ code: 'no-usable-cell', count: unusable, said }, unusable, { unusable });
+  const detail = someOf(reasons, 3, ';');
+  return refusedFor({ code: 'no-usable-cell', count: unusable, said: detail }, unusable, { unusable });
 }
 
 /** As many containers start already as the cluster allows at one time. */

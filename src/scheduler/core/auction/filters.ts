@@ -67,6 +67,7 @@ const placementTags: Filter = {
         change: `add tag ${words} to the workload`,
       };
     }
+
     return {
       lacks: `tag ${listed(missing)}`,
       change: `add tag ${listed(missing)} to a host, such as ${name}`,
@@ -129,7 +130,7 @@ const home: Filter = {
   effort: () => 100,
   applies: (work) => homeOf(work) !== undefined,
   passes: ({ cell }, work) => homeOf(work) === cell.cellId,
-  cause: (work, said) => ({ code: homeCode(work), cellId: homeOf(work), said }),
+  cause: (work, detail) => ({ code: homeCode(work), cellId: homeOf(work), said: detail }),
   lack: (_seat, work) => ({
     lacks: {
       'own-cell': `this instance, which is assigned to ${homeOf(work)}`,

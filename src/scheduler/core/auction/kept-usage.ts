@@ -118,6 +118,7 @@ export class KeptUsage {
     const kept = isUnread ? undefined : this.#kept.get(cellId);
     const before = kept === undefined ? undefined : totalsOf(kept.tally);
     const devices = kept?.tally.devices;
+
     // Which instances preemption may stop depends on the records, so the cell must be computed again.
     if (kept !== undefined) kept.isOld = true;
     const tentative = this.#tentative.get(cellId);
@@ -128,12 +129,14 @@ export class KeptUsage {
         continue;
       }
       if (kept === undefined && decided === undefined) continue;
+
       const claim = claimAt(state, cellId, key);
       if (claim !== undefined) tentative?.delete(key);
       if (kept === undefined) continue;
       if (claim !== undefined) put(kept, key, claim);
       else if (decided === undefined) drop(kept, key);
     }
+
     if (tentative?.size === 0) this.#tentative.delete(cellId);
     if (kept === undefined || before === undefined) return;
     const after = totalsOf(kept.tally);
@@ -156,6 +159,7 @@ export class KeptUsage {
       this.#kept.delete(cellId);
       return;
     }
+
     const before = kept.cell;
     kept.presence = presence;
     kept.isOld = true;
@@ -169,6 +173,7 @@ export class KeptUsage {
       this.#kept.delete(cellId);
       return;
     }
+
     const tally = new Tally();
     const claims = new Map<string, Claim>();
     const kept = { presence, tally, claims, cell: auctionCell(state, presence, tally), isOld: true };

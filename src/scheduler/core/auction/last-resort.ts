@@ -48,6 +48,7 @@ export function lastResorts(state: ClusterState, now: Millis): (work: LrpWork) =
     const work = dataOn === undefined ? plain : { ...plain, dataOn };
     // Most LRPs have one instance that never crashed. To look is cheaper than to remember.
     if (indexes?.size === 1 && record !== undefined && record.value.crashes === undefined) return work;
+
     if (!known.has(work.guid)) {
       const faulty = faultyCellsOf(state, work.guid, now);
       known.set(work.guid, faulty.size === 0 ? undefined : new Set(faulty.keys()));

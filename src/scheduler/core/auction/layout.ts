@@ -62,6 +62,7 @@ export function classKey(work: Work): string {
   const kind = work.kind === 'task' && work.rootNeeds ? `task ${work.rootNeeds.join()}` : work.kind;
   const { os, arch, tags, runtime, volumeDrivers, spreadBy } = rules;
   if (isPlain(rules)) return kind;
+
   const sets = [tags, volumeDrivers].map((words) => (words.length > 1 ? words.toSorted() : words));
   return JSON.stringify([
     kind,
@@ -101,6 +102,7 @@ function createLayout(pool: Pool, work: Work, baseOf: BaseOf): Layout {
     members.set(key, member);
     member.positions.push(position);
   }
+
   const base = new Float64Array(pool.size);
   const leafOf = new Int32Array(pool.size).fill(-1);
   const leaves = [...members.values()].map(({ zone, group, positions }, leaf): Leaf => {

@@ -56,7 +56,7 @@ const steps: Filter = {
 };
 
 const countOn = ({ devices }: AuctionCell, name: string): number =>
-  devices?.find((one) => one.name === name)?.count ?? 0;
+  devices?.find((device) => device.name === name)?.count ?? 0;
 
 /** Below zero when a device that is in use has been unplugged. */
 export const freeDevicesOn = (seat: Seat, name: string): number =>
@@ -75,7 +75,7 @@ const inUseOn = (seat: Seat, work: Work) => beyond(work, (name) => freeDevicesOn
 const wantedBy = ({ needs }: Work): string[] => [...(needs?.devices ?? [])].map(deviceText);
 
 function howToAdd({ cellId, devices }: AuctionCell, [name, count]: readonly [string, number]): string {
-  const problem = devices?.find((one) => one.name === name)?.problem;
+  const problem = devices?.find((device) => device.name === name)?.problem;
   if (problem !== undefined) return `reconnect the device on ${cellId}, where ${problem}`;
   const what = deviceText([name, count]);
   return name === gpu
@@ -87,14 +87,14 @@ const devices: Filter = {
   name: 'devices',
   // It is easier to free a device than to get one. A cell that has such devices, or should have, is nearer.
   effort: (seat, work) =>
-    absentOn(seat, work).every(([name]) => seat.cell.devices?.some((one) => one.name === name)) ? 3 : 5,
+    absentOn(seat, work).every(([name]) => seat.cell.devices?.some((device) => device.name === name)) ? 3 : 5,
   applies: ({ needs }) => needs !== undefined && needs.devices.size > 0,
   passes: (seat, work) => absentOn(seat, work).length === 0,
   cause: (work) => ({ code: 'devices', wanted: wantedBy(work) }),
   lack: (seat, work) => ({
     lacks: absentOn(seat, work).map(deviceText).join(', '),
     change: absentOn(seat, work)
-      .map((one) => howToAdd(seat.cell, one))
+      .map((device) => howToAdd(seat.cell, device))
       .join('; and '),
   }),
 };

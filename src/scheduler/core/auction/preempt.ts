@@ -54,6 +54,7 @@ export function createPreemptor(pool: Pool): Preemptor {
       }
       if (best === undefined) return undefined;
       if (best.victims.length > 0 && ++count > preemptionsMax) return undefined;
+
       const { position, victims } = best;
       for (const victim of victims) {
         chosen.add(victim);
@@ -129,6 +130,7 @@ function fewestVictims(shortages: readonly Shortage[], from: readonly Evictable[
     if (covers(victims)) break;
   }
   if (!covers(victims)) return undefined;
+
   for (const victim of victims.toReversed()) {
     const others = victims.filter((other) => other !== victim);
     if (covers(others)) victims = others;

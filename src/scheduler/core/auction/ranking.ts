@@ -60,6 +60,7 @@ export function createRanking(pool: Pool, positions: readonly number[], base: Fl
           // Cells with an equal base are sorted by position, so a later one cannot win a tie.
           if (lower > best.score || (lower === best.score && position > best.position)) return;
           if (!fits(pool, position, need)) continue;
+
           anyRoom = true;
           if (allows !== undefined && !allows(position)) continue;
           const same = locality.counts?.get(position) ?? 0;

@@ -33,6 +33,7 @@ export function refusedItem(
   const numbers = sweep
     ? JSON.stringify(known) !== JSON.stringify(refusal)
     : lacksOtherSettings(known, refusal);
+
   return {
     waiting,
     refusal: numbers || news || known === undefined ? refusal : known,

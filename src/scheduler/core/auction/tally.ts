@@ -71,6 +71,7 @@ export class Tally {
       this.taskCount += sign;
       return;
     }
+
     const counts = isLeaving === true ? this.leavingByProcess : this.instancesByProcess;
     const count = (counts.get(guid) ?? 0) + sign;
     if (count === 0) counts.delete(guid);

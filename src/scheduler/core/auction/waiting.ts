@@ -63,6 +63,7 @@ export function waitingLrp(
   const record = state.actual.get(guid)?.get(index)?.ordinary;
   if (desired === undefined || (state.corrupt.size > 0 && state.corrupt.has(desired.key))) return undefined;
   if (record?.value.state !== 'UNCLAIMED' || !isWanted(desired.value, index)) return undefined;
+
   const next = lrpToStart(state, desired.value, index, record.value);
   const { isRenewal = false, ownsRoom = false } = listed;
   const place = { ...(isRenewal ? { isRenewal } : {}), ...(ownsRoom ? { ownsRoom } : {}) };

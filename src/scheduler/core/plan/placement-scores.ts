@@ -25,22 +25,22 @@ import { lrpToPlace } from '../volumes/storage.ts';
 /** The placement rules of an LRP in the words of the command line, one phrase for each. */
 function rulesText(work: LrpWork): string[] {
   const { rules, needs, storage, fixedPorts, home, isOnEveryCell, priority } = work;
-  const one = (words: string, value: string | number | undefined): string[] =>
+  const describe = (words: string, value: string | number | undefined): string[] =>
     value === undefined ? [] : [`${words} ${value}`];
   return [
-    ...one('os', rules.os),
-    ...one('arch', rules.arch),
+    ...describe('os', rules.os),
+    ...describe('arch', rules.arch),
     ...rules.tags.map((tag) => `tag ${tag}`),
-    ...one('runtime', rules.runtime),
+    ...describe('runtime', rules.runtime),
     ...(rules.constraints ?? []),
     ...rules.volumeDrivers.map((driver) => `volume driver ${driver}`),
-    ...(isOnEveryCell === true ? ['one instance on every host'] : one('sticky, pinned to', home)),
-    ...one(`volume ${storage?.home?.volume}, stored on`, storage?.home?.cellId),
+    ...(isOnEveryCell === true ? ['one instance on every host'] : describe('sticky, pinned to', home)),
+    ...describe(`volume ${storage?.home?.volume}, stored on`, storage?.home?.cellId),
     ...(storage?.drivers ?? []).map((driver) => `volume driver ${driver}`),
-    ...one('spread by', rules.spreadBy),
-    ...one('same host as', rules.sameCellAs),
+    ...describe('spread by', rules.spreadBy),
+    ...describe('same host as', rules.sameCellAs),
     ...rules.notWith.map((guid) => `not with ${guid}`),
-    ...one('max per host', rules.maxPerCell),
+    ...describe('max per host', rules.maxPerCell),
     ...fixedPorts.map((port) => `host port ${port}`),
     ...(needs === undefined ? [] : [needs.text]),
     ...(priority === 0 ? [] : [`priority ${priority}`]),
@@ -72,11 +72,13 @@ export function scorePlacement(
   const record = state.actual.get(guid)?.get(index)?.ordinary?.value;
   const desired = record && lrpOf(state, record);
   if (desired === undefined || record?.cellId === undefined) return undefined;
+
   const work = lrpToPlace(state, desired, index, record.home);
   const cells = auctionCells(state).map((cell) =>
     cell.cellId === record.cellId ? withoutInstance(cell, work, record) : cell,
   );
   if (cells.every(({ cellId }) => cellId !== record.cellId)) return undefined;
+
   const { weights } = auctionOptions(state.settings?.value ?? defaultBrainSettings);
   const faulty = faultyCellsOf(state, guid, now);
   const ranked = lastResortsLast(rankCells(cells, work, weights, record.cellId), faulty);
@@ -134,13 +136,13 @@ function rankCells(
 }
 
 function lastResortsLast(ranked: readonly RankedCell[], faulty: ReadonlyMap<CellId, number>): RankedCell[] {
-  const told = ranked.map((cell): RankedCell => {
+  const ranking = ranked.map((cell): RankedCell => {
     const crashes = faulty.get(cell.cellId);
     return crashes === undefined ? cell : { ...cell, crashes };
   });
   return [
-    ...told.filter(({ crashes }) => crashes === undefined),
-    ...told.filter(({ crashes }) => crashes !== undefined),
+    ...ranking.filter(({ crashes }) => crashes === undefined),
+    ...ranking.filter(({ crashes }) => crashes !== undefined),
   ];
 }
 
@@ -169,6 +171,7 @@ function advantage(winner: RankedCell, loser: RankedCell): string {
   if (winner.inZone !== loser.inZone) {
     return `zone ${winner.zone} has fewer instances of the service (${winner.inZone} vs. ${loser.inZone})`;
   }
+
   const [a, b] = [winner.terms, loser.terms];
   if (a.locality !== b.locality) return 'it runs fewer instances of the service';
   const names = {

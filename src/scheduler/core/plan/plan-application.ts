@@ -56,6 +56,7 @@ export function* planApplication(
     if (item.kind === 'lrp') moves.push({ guid: item.guid, index: item.index, to: cellId });
     cells.set(cellId, withWork(cells.get(cellId) as AuctionCell, [item], 0));
   }
+
   for (const { work: item, refusal } of result.unplaced)
     if (item.kind === 'lrp') unplaced.push({ guid: item.guid, index: item.index, refusal });
   for (const { guid, index, cellId } of result.evictions)
@@ -88,6 +89,7 @@ export function* planApplication(
     // An update that finds no place returns, and leaves the cells as they were.
     if (played.unplaced.length === 0) for (const [cellId, cell] of played.cells) cells.set(cellId, cell);
   }
+
   moves.sort((a, b) => a.index - b.index);
   const summary = `${moves.length} instances would start, and ${unplaced.length} could not be scheduled`;
   return { summary, moves, stops, unplaced, stopFirst, warnings, tasks: 0 };

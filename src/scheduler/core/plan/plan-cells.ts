@@ -51,6 +51,7 @@ export function withWork(cell: AuctionCell, work: readonly Work[], starting: num
     for (const port of item.fixedPorts) fixedPorts.add(port);
     for (const guid of item.rules.notWith) repels.add(guid);
   }
+
   const startingCount = cell.startingCount + starting;
   const kin = work.flatMap(({ storage }) => storage?.kin ?? []);
   const homed = kin.length === 0 ? cell : { ...cell, newVolumes: [...(cell.newVolumes ?? []), ...kin] };
@@ -117,6 +118,7 @@ export function lackInPlaceOf(state: ClusterState, old: ActualLrp, work: LrpWork
   if (presence === undefined || lrpOf(state, old) === undefined) return 'room';
   const broken = noNewContainers(presence.troubles);
   if (broken !== undefined) return `a working engine: ${broken}`;
+
   const { placements, unplaced } = auction(
     [cellWithout(state, presence, old)],
     [work],

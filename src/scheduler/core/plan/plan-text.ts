@@ -106,10 +106,10 @@ export function loseSummary(loss: {
   const { cells, zone, played, tasks, isHeld } = loss;
   const what = zone === '' ? cellsText(cells) : `zone ${zone} (${plural(cells.length, 'host')})`;
   const fails = tasks === 0 ? '' : `; ${plural(tasks, 'running task')} would fail`;
-  const held = isHeld
+  const pauseNote = isHeld
     ? '; because so many hosts would fail at once, Skep would not replace their instances until you confirm that they are down (skep brain confirm-loss)'
     : '';
-  return `losing ${what} ${moveText(played)}${fails}${held}`;
+  return `losing ${what} ${moveText(played)}${fails}${pauseNote}`;
 }
 
 export function rebalanceSummary(moves: number, before: number, after: number): string {
@@ -138,6 +138,7 @@ export function updateSummary(
     const name = instanceName(refused.guid, refused.index);
     return `${next.guid} would roll back, because ${name} could not be scheduled (${refused.refusal.message})`;
   }
+
   const more = added > 0 ? `; ${added} more would start` : '';
   if (outdated === 0) return `no instance of ${next.guid} would be replaced${more}`;
   const turns = outdated === 1 ? '' : `, ${Math.min(atOnce, outdated)} at a time`;

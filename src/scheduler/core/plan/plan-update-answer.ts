@@ -27,6 +27,7 @@ export function* planUpdate(
   const { unplaced, stopFirst } = played;
   const isRefused = unplaced.length > 0;
   const survives = isRefused ? undefined : yield* survivalOf(state, question, played);
+
   return {
     summary: updateSummary(question, played),
     moves: [...played.moves].sort((a, b) => a.index - b.index),
@@ -63,9 +64,11 @@ function roomWarnings({ next }: UpdateQuestion, played: PlayedUpdate): string[] 
       `no host can run the only instance of ${next.guid} alongside its replacement. Use --stop-first to stop the old instance first, which causes downtime until the new one is ready`,
     );
   }
+
   if (stopFirst.length > 0 && next.instances === 1) {
     warnings.push(`${next.guid} has only one instance, so it will be down until the new one starts`);
   }
+
   if (beforeRefusal !== undefined) {
     warnings.push(`the pre-update command cannot be scheduled: ${beforeRefusal.message}`);
   }
@@ -82,6 +85,7 @@ function* limitWarnings(state: ClusterState, { next }: UpdateQuestion): Generato
   const refusal = able.unplaced[0]?.refusal;
   if (refusal !== undefined) return [neverText(refusal)];
   if (auction(cells, work, options).placements.length > 0) return [];
+
   const cell = cells.find(({ cellId }) => cellId === able.placements[0]?.cellId);
   const undo = cell?.undo === undefined ? '' : `: ${cell.undo}`;
   return [`${cell?.cellId} could run the instance, but is unschedulable (${cell?.unusable})${undo}`];

@@ -22,6 +22,7 @@ export function* survivalOf(
   const { guid } = question.next;
   const before = servingPlaces(state, question);
   if (before.size === 0) return undefined;
+
   const hasHome = lrpToPlace(state, question.next, 0).storage?.volumes[0] !== undefined;
   const until = hasHome
     ? 'until the host is back or you fail over to a standby copy'
@@ -32,6 +33,7 @@ export function* survivalOf(
       text: `${guid} has one running instance: if its host fails during the update, it will be down ${until}`,
     };
   }
+
   const after = new Map([...before, ...played.moves.map(({ index, to }) => [index, to] as const)]);
   const [worst] = [fullestOf(before), fullestOf(after)].sort((a, b) => a.others - b.others);
   const { cellId, others } = worst as Fullest;
@@ -40,11 +42,13 @@ export function* survivalOf(
     const text = `if ${cellId} fails during the update, ${guid} may be down ${until}`;
     return { cell: false, text };
   }
+
   const unplaced = yield* unplacedWithout(state, question, { lost: fullestOf(after).cellId, after, played });
   if (unplaced > 0) {
     const text = `if ${fullestOf(after).cellId} fails during the update, ${guid} keeps running, but ${unplaced} of its instances cannot be rescheduled`;
     return { cell: false, text };
   }
+
   return {
     cell: true,
     text: `if any one host fails during the update, at least ${left} of ${before.size} instances of ${guid} keep running`,

@@ -139,6 +139,7 @@ function outdatedOf(state: ClusterState, next: DesiredLrp, heed: (work: LrpWork)
     if (!takesPart(state, next, index)) continue;
     const lrp = slots?.get(index)?.ordinary?.value;
     if (lrp !== undefined && (lrp.definition ?? 1) === next.generation && lrp.state !== 'UNCLAIMED') continue;
+
     const work = heed(lrpToPlace(state, next, index, lrp?.home ?? lrp?.cellId));
     const isRunning = lrp?.state === 'RUNNING' || lrp?.state === 'CLAIMED';
     const old = isRunning
@@ -199,11 +200,13 @@ function* placeInstead(play: Play, waiting: readonly Waiting[], isStuck: boolean
     else (old.isHomeless === true ? play.homeless : play.unplaced).push({ guid, index, refusal });
   }
   if (play.unplaced.length > 0) return;
+
   for (const { old, refusal } of waiting) {
     if (!going.includes(old)) continue;
     if (isStuck) stopsFirst(play, old, reasonOf(refusal));
     leave(play, old);
   }
+
   for (const [index, refusal] of yield* place(play, going)) {
     play.unplaced.push({ guid: play.question.next.guid, index, refusal });
   }

@@ -116,6 +116,7 @@ function* planScale(world: World, guid: ProcessGuid, instances: number): Generat
       hint: "list the services with 'skep ps'",
     });
   }
+
   refuseScaling(desired);
   refuseAutoscale({ ...desired, instances });
   return yield* planNumber(world, { ...desired, instances });
@@ -130,6 +131,7 @@ function* planNumber({ state, heed }: World, next: DesiredLrp): Generator<void, 
     if (isWaiting) work.push(heed(lrpToPlace(state, lrpToStart(state, next, index, record), index)));
     if (index % workPerStep === 0) yield;
   }
+
   const stops = unwantedStops(state, next);
   const played = yield* play(state, yield* auctionCellsSteps(state), work, new Map());
   const summary = scaleSummary(state.desired.get(next.guid)?.value, next, played, stops.length);
@@ -143,6 +145,7 @@ function* planDrain({ state, heed }: World, cellIds: ReadonlySet<CellId>): Gener
     const cell = cells.get(cellId);
     if (cell !== undefined) cells.set(cellId, { ...cell, unusable: 'it is drained' });
   }
+
   // Instances that do not run yet leave at once. The others stay until their replacements run.
   for (const { work, from } of instances) {
     const cell = cells.get(from);
@@ -151,6 +154,7 @@ function* planDrain({ state, heed }: World, cellIds: ReadonlySet<CellId>): Gener
     const isGone = record?.value.state === 'CLAIMED';
     cells.set(from, isGone ? withoutInstance(cell, work) : withLeaving(cell, work));
   }
+
   const leaving = yield* mapSteps(instances, ({ work }) => heed(afterSwitchover(state, work, cellIds)));
   const played = yield* play(state, [...cells.values()], leaving, yield* origins(instances));
   const volumes = yield* volumeMoves(state, cellIds, [...cells.values()], leaving);
@@ -173,6 +177,7 @@ function* planLoss(
   const played = yield* play(state, cells, work, yield* origins(instances));
   const isHeld = wouldBeHeld(state, cellIds);
   const summary = loseSummary({ cells: [...cellIds], zone, played, tasks: runningTasks, isHeld });
+
   return answer(played, {
     summary: [summary, ...failoverTexts(state, cellIds)].join('; '),
     stops: [],
@@ -231,6 +236,7 @@ function* play(
   yield;
   const result = yield* auctionSteps(cells, work, settledOptions(state));
   yield;
+
   const moves = result.placements.flatMap(({ work: item, cellId }): PlannedMove[] => {
     if (item.kind === 'task') return [];
     const origin = from.get(workKey(item));

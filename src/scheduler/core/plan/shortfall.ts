@@ -70,6 +70,7 @@ export function* shortfallSteps(
   const waiting = refusedOf(state, guid, index);
   if (waiting === undefined) return undefined;
   const { name, work } = waiting;
+
   // Room would not help then, and the refusal itself says what does.
   const { wait, home } = work.storage ?? {};
   if (wait !== undefined || (home !== undefined && !isOpen(state, home.cellId))) return undefined;
@@ -80,6 +81,7 @@ export function* shortfallSteps(
   const present = (yield* auctionCellsSteps(state)).filter(mayTake);
   const all = present.map((cell) => ({ cell, lack: lackOn(cell, work) }));
   all.sort(byNearness);
+
   const away = lostCellsOf(state.roster?.value).filter(({ cellId }) => !state.cells.has(cellId));
   const lost = away.filter(mayTake);
   const cells = [
@@ -106,6 +108,7 @@ function refusedOf(state: ClusterState, guid: string, index: number | undefined)
     const work = besideOld(state, lrpToPlace(state, next, at, ordinary?.value.home));
     return { name: instanceName(guid, at), work, ranOn: suspect?.value.cellId };
   }
+
   const task = state.tasks.get(guid as TaskGuid)?.value;
   if (index !== undefined || task?.state !== 'PENDING' || task.placementError === undefined) return undefined;
   return { name: guid, work: taskToPlace(state, task) };

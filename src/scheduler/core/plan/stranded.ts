@@ -37,10 +37,10 @@ export function strandedAfterLoss(
       claimsOn(state, presence.cellId, (_key, claim) => tally.add(claim));
       return withoutPreemption(auctionCell(state, presence, tally));
     });
-    const refused = auction(cells, work, settledOptions(state)).unplaced.filter((one) =>
-      guids.has(one.work.guid),
+    const refused = auction(cells, work, settledOptions(state)).unplaced.filter((refused) =>
+      guids.has(refused.work.guid),
     );
-    return new Map(refused.map((one) => [one.work.guid as ProcessGuid, one.refusal]));
+    return new Map(refused.map((refused) => [refused.work.guid as ProcessGuid, refused.refusal]));
   };
 
   const survivors = [...state.cells.values()].flatMap(({ value }) => (lost.has(value.cellId) ? [] : value));

@@ -56,10 +56,12 @@ export function plainOutcome(
     cells.some(({ repels, rootless, reserved }) => (repels?.size ?? 0) > 0 || (rootless ?? reserved))
   )
     return undefined;
+
   const open = cells.filter((cell) => cell.unusable === undefined && cell.requiredTags.length === 0);
   const room = roomIn(open, largest);
   if (room >= count) return { unplaced: 0, reason: '' };
   if (displaced.areEqual && tasks === 0) return { unplaced: count - room, reason: lackIn(open, largest) };
+
   return roomIn(open, smallest) === 0
     ? { unplaced: count - tasks, reason: lackIn(open, smallest) }
     : undefined;

@@ -63,12 +63,14 @@ export function* survivalSteps(input: SurvivalInput): Generator<void, Survival> 
     if (inZone === undefined) cellsOfZone.set(value.zone, [value.cellId]);
     else inZone.push(value.cellId);
   }
+
   const cellIds = [...cellsOfZone.values()].flat();
   const lostCells: Loss[] = [];
   for (const cellId of cellIds) {
     const loss = yield* playLoss(input, cellId, [cellId]);
     if (loss !== undefined) lostCells.push(loss);
   }
+
   const worstCells: Loss[] = [];
   for (const loss of worst(lostCells)) worstCells.push({ ...loss, ...(yield* playStops(input, loss.name)) });
   const lostZones: Loss[] = [];
@@ -76,6 +78,7 @@ export function* survivalSteps(input: SurvivalInput): Generator<void, Survival> 
     const loss = yield* playLoss(input, zone, inZone);
     if (loss !== undefined) lostZones.push(loss);
   }
+
   return {
     revision,
     cellCount: cellIds.length,
@@ -106,6 +109,7 @@ function* playLoss(
     displaced.add(displacedWork(input.state, cellId));
     yield;
   }
+
   const plain = plainOutcome(cells, displaced);
   if (plain !== undefined) return plain.unplaced === 0 ? undefined : { name, ...plain };
   const work: Work[] = [];
@@ -113,6 +117,7 @@ function* playLoss(
     for (const item of displacedWork(input.state, cellId)) work.push(item);
     yield;
   }
+
   const { unplaced, reasons } = yield* playAuction(input.state, cells, work);
   const count = [...unplaced.values()].reduce((sum, each) => sum + each, 0);
   return count === 0 ? undefined : { name, unplaced: count, reason: fewOf([...reasons].sort()) };

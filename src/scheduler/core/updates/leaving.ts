@@ -36,10 +36,12 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   const { state, now } = moment;
   const record = slots.evacuating;
   if (record === undefined) return {};
+
   const { cellId, retire } = record.value;
   const rollout = turnOf(state, record.value);
   if (cellId === undefined || isLost(state, cellId)) return leavingLostCell(state, slots, record);
   if (retire !== undefined) return {};
+
   const { ordinary } = slots;
   const drain = drainOf(state, cellId);
   if (drain === undefined && ordinary !== undefined && isWantedBack(state, record.value, ordinary.value)) {
@@ -54,6 +56,7 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
     if (lookAt !== undefined) return { dueAt: lookAt };
     return stopGently(moment, record, { code: 'replaced', cellId: ordinary.value.cellId });
   }
+
   // If these records cannot be read, nobody knows what the operator wants, so nothing is touched.
   const keys = [cellSpecKey(cellId), rebalanceKey, rolloutKey(record.value.guid)];
   if (keys.some((key) => state.corrupt.has(key))) return {};
@@ -78,6 +81,7 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
     return stopGently(moment, record, { code: 'gives-way' });
   }
   if (moveOf(state, record.value.instanceGuid) !== undefined) return {};
+
   return {
     decision: { kind: 'recover', suspect: record, ordinary, because: { code: 'stays', cellId } },
   };
@@ -99,12 +103,14 @@ function leavingLostCell(
   const old = record.value;
   // It may still write, so its replacement must know of it.
   if (writtenAlone(state, old).length > 0) return {};
+
   const lostCell = old.cellId;
   const because = { code: 'cell-lost', cellId: lostCell } as const;
   const isReplaced = [ordinary, suspect].some((next) => next !== undefined && takesOver(next.value, old));
   if (isReplaced || (old.retire ?? old.turnedAwayAt) !== undefined)
     return { decision: { kind: 'delete', record, because, lostCell } };
   if (suspect === undefined) return { decision: { kind: 'suspect', record, because, lostCell } };
+
   // An index has one suspect. The replacement that was lost before it served gives up that place.
   const { cellId } = suspect.value;
   if (!isLost(state, cellId) || writtenAlone(state, suspect.value).length > 0) return {};
@@ -126,9 +132,11 @@ function handOverVolume(
   const { state, now } = moment;
   const { cellId: from, preparation, turnedAwayAt, updatedAt } = record.value;
   if (from === undefined || next?.placementError?.cause?.code !== 'volume-in-use') return {};
+
   const work = lrpToPlace(state, lrpToStart(state, desired, next.index, next), next.index, next.home);
   const to = cellInsteadOf(state, record.value, work);
   if (to === undefined) return {};
+
   const because = { code: 'drained', cellId: from } as const;
   const isCurrent =
     preparation !== undefined && (preparation.cellId === to || isOpen(state, preparation.cellId));
@@ -136,6 +144,7 @@ function handOverVolume(
     return stopGently(moment, record, because);
   if (isCurrent && preparation.isDone !== true) return {};
   if (isCurrent && now < updatedAt + prepareAgainMs) return { dueAt: updatedAt + prepareAgainMs };
+
   // People still read the last reason while the cell tries again.
   const failure = preparation?.cellId === to ? preparation.failure : undefined;
   return { decision: { kind: 'prepare', record, because, preparation: { cellId: to, failure } } };
@@ -148,8 +157,8 @@ function handOverVolume(
 function isNextToGo(state: ClusterState, rollout: Rollout, index: number): boolean {
   if (rollout.stopsFirst !== true) return false;
   const slots = state.actual.get(rollout.guid);
-  const isCrowded = (one: number): boolean =>
-    progressOf(state, slots?.get(one)?.ordinary?.value) === 'nowhere';
+  const isCrowded = (index: number): boolean =>
+    progressOf(state, slots?.get(index)?.ordinary?.value) === 'nowhere';
   if (rollout.change === undefined) return isCrowded(index);
   return rollout.turns.find((turn) => isCrowded(turn.index))?.index === index;
 }

@@ -31,14 +31,17 @@ export function stepCommand(
   if (before === undefined || before.isDone === true || rollout.ended !== undefined) return {};
   const task = state.tasks.get(before.task);
   if (task === undefined || (task.value.state !== 'PENDING' && task.value.state !== 'RUNNING')) return {};
+
   const cancelled = (because: MoveCause): CommandVerdict => ({
     decision: { kind: 'failTask', task, because },
   });
   if (desired === undefined || desired.removedAt !== undefined) return cancelled({ code: 'removed' });
+
   const back = rollout.change?.back;
   if (back?.by !== undefined) return cancelled({ code: 'asked', by: back.by });
   const { startedAt } = task.value;
   if (startedAt === undefined) return {};
+
   const limitMs = limitOf(rollout);
   const dueAt = startedAt + limitMs;
   return dueAt > now ? { dueAt } : cancelled({ code: 'task-late', minutes: Math.round(limitMs / 60_000) });
@@ -55,6 +58,7 @@ export function commandOf(state: ClusterState, { change }: Rollout): Prepared | 
   if (change === undefined || before === undefined || before.isDone === true || change.back !== undefined) {
     return undefined;
   }
+
   const failed = (text: string): Prepared => ({ kind: 'failed', problem: problemOf('before', text) });
   const task = state.tasks.get(before.task)?.value;
   if (task === undefined) {

@@ -55,6 +55,7 @@ export function nextTurns(work: Work): Next | RolloutProblem {
   const { now, rollout } = work;
   const waits = beforehand(work);
   if (waits !== undefined) return waits;
+
   const going: OpenTurn[] = [];
   for (const turn of rollout.turns) {
     const fate = turnProgress(work, turn);
@@ -63,14 +64,17 @@ export function nextTurns(work: Work): Next | RolloutProblem {
       going.push({ turn: { ...turn, preparation: { cellId: fate.cellId } }, fate });
     else if (fate.kind !== 'over') going.push({ turn, fate });
   }
+
   const hasEnded = going.length < rollout.turns.length;
   const late = hasEnded ? undefined : crowdedOut(work, going);
   if (late !== undefined) return late;
+
   const crowdedSince = crowdedSinceOf(work, going);
   const settledAt = (crowdedSince ?? Infinity) + defaults.rolloutCrowdedMs;
   const isFull = settledAt <= now;
   const stuck = isFull ? stuckOf(work, going) : undefined;
   if (stuck !== undefined) return stuck;
+
   // Each turn that ends may leave room for those that wait, so their time begins again.
   const kept = going.map(({ turn, fate }) =>
     hasEnded && fate.kind === 'crowded' ? { ...turn, since: now } : turn,
@@ -78,6 +82,7 @@ export function nextTurns(work: Work): Next | RolloutProblem {
   const chosen = chosenOf(work, kept);
   const { change } = rollout;
   if (change !== undefined && going.length + chosen.length === 0) return settled(work, change);
+
   const ends = going.map(({ fate }) => fate.dueAt ?? Infinity).filter((at) => at > now);
   const dueAt = Math.min(isFull ? Infinity : settledAt, ...ends);
   return {
@@ -99,6 +104,7 @@ function beforehand(work: Work): Next | RolloutProblem | undefined {
     // After a problem everything may become as it should be by itself. Then there is nothing to decide any more.
     return { turns: [], isWaiting: pause.problem === undefined || isUnfinished(work) };
   }
+
   const older = olderServer(state, capabilities.rollouts);
   if (older !== undefined) {
     return problemOf(
@@ -106,6 +112,7 @@ function beforehand(work: Work): Next | RolloutProblem | undefined {
       `server ${older} is running an older Skep version that does not support replacing instances`,
     );
   }
+
   const before = after && state.rollouts.get(after.guid)?.value;
   if (before !== undefined && before.id === after?.id) {
     if (before.ended === undefined) return { turns: [], isWaiting: true };
@@ -192,6 +199,7 @@ function chosenOf(work: Work, going: readonly Turn[]): Turn[] {
   const { watched, outdated } = candidatesOf(work);
   const allowed = Math.max(0, allowedBy(work, going) - watched.length);
   const free = Math.max(0, rollout.atOnce - going.length);
+
   return [...watched, ...outdated.slice(0, allowed)].slice(0, free).map((index) => {
     const slots = state.actual.get(rollout.guid)?.get(index);
     const before = slots?.ordinary?.value.state;
@@ -218,9 +226,11 @@ function settled(work: Work, change: RolloutChange): Next {
     const text = `${change.canary === 1 ? '1 instance is' : `${change.canary} instances are`} updated. Check the result, then continue or roll back`;
     return { ...waits, change: { ...change, pause: { at: now, problem: problemOf('canary', text) } } };
   }
+
   const watchMs = change.back === undefined ? change.watchMs : change.backPace?.watchMs;
   // What has completed cannot fail later.
   if (watchMs === undefined || desired.completes === 'must') return { turns: [] };
+
   const { replacedAt } = change;
   if (replacedAt === undefined || replacedAt > now)
     return { ...waits, change: { ...change, replacedAt: now } };

@@ -52,6 +52,7 @@ export function stepRollout(state: ClusterState, guid: ProcessGuid, now: Millis)
   if (desired === undefined || desired.value.removedAt !== undefined) {
     return record === undefined ? noTurns : decided(state, record, undefined);
   }
+
   if (record === undefined || record.value.ended !== undefined) {
     const missed = missedUpdate(state, desired.value, now);
     if (missed !== undefined) {
@@ -60,19 +61,23 @@ export function stepRollout(state: ClusterState, guid: ProcessGuid, now: Millis)
     }
   }
   if (record === undefined) return noTurns;
+
   const rollout = record.value;
   if (rollout.ended !== undefined) {
     if (isUntested(state, rollout)) return noTurns;
     const dueAt = rollout.ended.at + defaults.rolloutKeptMs;
     return dueAt <= now ? decided(state, record, undefined) : { turns: [], dueAt };
   }
+
   const work: Work = { state, now, rollout, desired: desired.value };
   const next = nextTurns(work);
   if ('code' in next) return failed(work, record, desired, next);
+
   const { turns, crowdedSince, stopsFirst, change = rollout.change } = next;
   if (next.isWaiting !== true && turns.length === 0) {
     return decided(state, record, { next: end(work, change?.back?.problem) });
   }
+
   const { crowdedSince: _since, stopsFirst: _first, ...rest } = rollout;
   const changed: Rollout = {
     ...rest,
@@ -100,8 +105,8 @@ function decided(
   const { next, lrp, failed: definition } = step ?? {};
   const redefined =
     lrp === undefined || desired === undefined ? {} : { redefined: { record: desired, value: lrp } };
-  const told = definition === undefined ? {} : { failed: definition };
-  return { turns: [], decision: { kind: 'stepRollout', rollout, next, because, ...redefined, ...told } };
+  const failure = definition === undefined ? {} : { failed: definition };
+  return { turns: [], decision: { kind: 'stepRollout', rollout, next, because, ...redefined, ...failure } };
 }
 
 /** A restart ends. An update returns to the definition before. */
@@ -119,6 +124,7 @@ function failed(
   if (problem.code === 'older-server') {
     return decided(state, record, { next: pauseUpdate(rollout, change, { at: now, problem }) });
   }
+
   return decided(
     state,
     record,
@@ -158,11 +164,13 @@ export function renewal(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   const { state } = moment;
   const record = slots.ordinary;
   if (record === undefined || record.value.retire !== undefined) return {};
+
   const rollout = turnAt(state, record.value);
   if (rollout === undefined) {
     const isMissed = record.value.turnedAwayAt !== undefined;
     return isMissed ? { decision: { kind: 'welcomeBack', record, because: { code: 'not-replaced' } } } : {};
   }
+
   const because = causeOf(rollout);
   // It waits after crashes from before, whatever it runs.
   if (record.value.state === 'CRASHED')
@@ -175,6 +183,7 @@ export function renewal(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   if (slots.evacuating !== undefined) {
     return isReady(state, record.value) ? {} : { decision: { kind: 'retire', record, because } };
   }
+
   const work = { state, rollout, desired };
   if (!mustStopFirst(work, record.value)) return { decision: { kind: 'evacuate', record, because } };
   return mayStopNow(work, record.value) ? stopGently(moment, record, because) : {};

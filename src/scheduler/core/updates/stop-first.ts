@@ -53,6 +53,7 @@ export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp):
   // A restart takes the same room, but the cell may have lost a tag, a device or a right since.
   if (change === undefined) return fits();
   if (lacksImage(rollout, old)) return false;
+
   // Without its only instance the LRP serves nobody, so an operator must allow it.
   const isAlone = wantedInstances(desired) === 1 && old.routable && !isSticky(state, desired, old);
   const isAllowed = change.stopFirst || change.noOverlap === true || change.back !== undefined;

@@ -49,6 +49,7 @@ export function turnProgress(work: Work, turn: Turn): TurnProgress {
   const { index, since, hadNone } = turn;
   const { state, now, rollout, desired } = work;
   if (!takesPart(state, desired, index)) return { kind: 'over' };
+
   const slots = state.actual.get(rollout.guid)?.get(index) ?? noSlots;
   const lrp = slots.ordinary?.value;
   const progress = progressOf(state, lrp);
@@ -58,6 +59,7 @@ export function turnProgress(work: Work, turn: Turn): TurnProgress {
   if (lrp?.placementError?.cause?.code === 'volume-held') return { kind: 'going' };
   if ((hadNone === true || isBack(rollout, slots)) && hasNoPlace(rollout, lrp)) return { kind: 'over' };
   if (progress === 'pulling' || isHeld(state, slots)) return { kind: 'going' };
+
   // Nothing gets on while nobody leads, as when all hosts are off.
   const led = Math.min(state.leader?.value.since ?? 0, now);
   const madeAt = isNew ? Math.min(lrp.since, now) : 0;
@@ -86,6 +88,7 @@ function preparationOf(
   const { state, desired } = work;
   if (old?.cellId === undefined || !awaitsPreparation(work, old) || !mayStopFirst(work, old))
     return undefined;
+
   const cellId =
     preparation?.cellId ??
     cellInsteadOf(state, old, lrpToPlace(state, desired, index, old.home)) ??
@@ -154,6 +157,7 @@ function whyKept({ state, rollout, desired }: Work, old: ActualLrp): string {
     return `${cell} does not have image ${containersOf<{ image: string }>(desired)
       .map(({ image }) => image)
       .join(' or ')} and could not pull it`;
+
   const work = lrpToPlace(state, desired, old.index, old.home);
   const refusal = work.storage && refusalInsteadOf(state, old, work);
   if (refusal !== undefined) return refusal.message;

@@ -36,7 +36,7 @@ export function commonHome(state: ClusterState, services: readonly DesiredLrp[])
     const cell = withoutPreemption(auctionCell(state, presence, tally));
 
     const { unplaced } = auction([cell], work, options);
-    const fitting = work.filter(({ guid }) => !unplaced.some((one) => one.work.guid === guid));
+    const fitting = work.filter(({ guid }) => !unplaced.some((refused) => refused.work.guid === guid));
     const score = new Set(fitting.map(({ guid }) => guid)).size + residentsOf(cell.cellId);
     return fitting.length === 0 ? [] : { cell, fitting, score };
   });
@@ -59,6 +59,6 @@ export function commonHome(state: ClusterState, services: readonly DesiredLrp[])
 /** For plans, in which the new volumes have no records yet. */
 export function withCommonHome(work: LrpWork, home: CommonHome | undefined): LrpWork {
   const { storage } = work;
-  const isIncluded = storage?.fresh.some((id) => home?.volumes.some((one) => isSameVolume(id, one)));
+  const isIncluded = storage?.fresh.some((id) => home?.volumes.some((volume) => isSameVolume(id, volume)));
   return storage && isIncluded ? { ...work, storage: { ...storage, preferredHome: home?.cellId } } : work;
 }

@@ -21,7 +21,7 @@ export function whyNotOn(
   uses: readonly VolumeUse[],
   cellId: CellId,
 ): MoveCause | undefined {
-  let held: MoveCause | undefined;
+  let holdCause: MoveCause | undefined;
   for (const use of uses) {
     if (state.corrupt.has(volumeKey(use))) continue;
     const record = volumeOf(state, use);
@@ -29,9 +29,9 @@ export function whyNotOn(
     if (record?.driver === undefined && record?.home !== cellId) {
       return { code: 'volume-moved', volume, ...(record?.home && { to: record.home }) };
     }
-    if (record.hold !== undefined) held ??= { code: 'volume-held', volume, said: record.hold.text };
+    if (record.hold !== undefined) holdCause ??= { code: 'volume-held', volume, said: record.hold.text };
   }
-  return held;
+  return holdCause;
 }
 
 /** What must happen to an index before anything else. Undefined: its volumes ask for nothing. */

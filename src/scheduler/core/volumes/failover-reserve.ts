@@ -57,7 +57,9 @@ function unplacedNeeds(state: ClusterState, volumes: readonly Volume[], cellId: 
   let total = noResources;
   for (const lrp of lrpsMounting(state, volumes)) {
     for (const [index, { ordinary }] of state.actual.get(lrp.guid) ?? []) {
-      const mounts = volumesOf(lrp, { index }).some((use) => volumes.some((one) => isSameVolume(one, use)));
+      const mounts = volumesOf(lrp, { index }).some((use) =>
+        volumes.some((volume) => isSameVolume(volume, use)),
+      );
       const isPlaced = ordinary !== undefined && claimant(ordinary.value) === cellId;
       if (mounts && !isPlaced && isWanted(lrp, index)) total = addResources(total, resourcesOf(lrp));
     }

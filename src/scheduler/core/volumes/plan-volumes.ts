@@ -24,6 +24,7 @@ export function* volumeMoves(
     .flatMap((cellId) => volumesOn(state, cellId).filter(({ home }) => home === cellId))
     .filter((volume) => !isOfItsCell(state, volume) && !leavesWithDrain(state, volume, drained));
   if (volumes.length === 0) return [];
+
   const freed = work.map((item) => withoutHome(state, item));
   const open = cells.map((cell) => ({
     ...withoutPreemption(cell),
@@ -43,6 +44,7 @@ export function* volumeMoves(
     )
     .map(({ cellId }) => ({ cellId, freeMb: state.cells.get(cellId)?.value.volumeDisk?.freeMb ?? 0 }))
     .sort((a, b) => b.freeMb - a.freeMb || (a.cellId < b.cellId ? -1 : 1))[0]?.cellId;
+
   return volumes.map((volume) => {
     const users = work.filter(({ storage }) => storage?.volumes.some((id) => isSameVolume(id, volume)));
     const to = targets.get(volumeKey(volume)) ?? (users.length === 0 ? roomiest : undefined);

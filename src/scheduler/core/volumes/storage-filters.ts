@@ -120,10 +120,12 @@ export function storageRefusal(cells: readonly AuctionCell[], { storage }: Work)
     return { message: refusalText(cause), cause, cells: cells.length, counts: {}, change };
   }
   if (home === undefined || !isClosed) return undefined;
-  const said = cell === undefined ? 'is away' : `is unschedulable: ${cell.unusable}`;
-  const cause = { code: 'volume-home', wanted: [home.volume], cellId: home.cellId, said } as const;
+
+  const detail = cell === undefined ? 'is away' : `is unschedulable: ${cell.unusable}`;
+  const cause = { code: 'volume-home', wanted: [home.volume], cellId: home.cellId, said: detail } as const;
   const move = `move the volume: skep volume move ${home.volume} HOST`;
   const change = cell === undefined ? home.remedy : `${cell.undo ?? `repair ${cell.cellId}`}; or ${move}`;
+
   // `count` tells a row that it may offer a takeover.
   const kept = {
     ...cause,

@@ -109,14 +109,18 @@ function waitForRepair(state: ClusterState, ids: readonly VolumeId[]): Storage['
 }
 
 function waitForHold(records: readonly Volume[]): Storage['wait'] {
-  const held = records.find(({ hold }) => hold !== undefined);
-  if (held === undefined) return undefined;
-  const cause = { code: 'volume-held', wanted: [volumeText(held)], said: held.hold?.text } satisfies Cause;
+  const locked = records.find(({ hold }) => hold !== undefined);
+  if (locked === undefined) return undefined;
+  const cause = {
+    code: 'volume-held',
+    wanted: [volumeText(locked)],
+    said: locked.hold?.text,
+  } satisfies Cause;
   const look =
-    held.job === undefined && held.isNew === true
+    locked.job === undefined && locked.isNew === true
       ? 'choose which copy of the volume to use. To see the options'
       : 'wait for the volume operation to finish. To see its progress';
-  return { cause, change: `${look}: skep volume show ${volumeText(held)}` };
+  return { cause, change: `${look}: skep volume show ${volumeText(locked)}` };
 }
 
 /** The wait of work whose volumes lie on different cells. */
@@ -125,12 +129,12 @@ function waitForOneHome(state: ClusterState, records: readonly Volume[]): Storag
   const apart = others.find(({ home }) => home !== first?.home);
   if (first === undefined || apart === undefined) return undefined;
 
-  const said = [first, apart].map((one) => `${volumeText(one)} is on ${one.home}`).join(', and ');
+  const detail = [first, apart].map((volume) => `${volumeText(volume)} is on ${volume.home}`).join(', and ');
   const [stays, goes] = isLost(state, first.home) ? [apart, first] : [first, apart];
   const change = isLost(state, goes.home)
     ? remedyOf(state, goes)
     : `move the volumes to the same host: skep volume move ${volumeText(goes)} ${stays.home}`;
-  return { cause: { code: 'volumes-apart', said }, change };
+  return { cause: { code: 'volumes-apart', said: detail }, change };
 }
 
 type Cause = NonNullable<Storage['wait']>['cause'];
@@ -159,7 +163,7 @@ export function tieOf(state: ClusterState, instance: ActualLrp): { readonly volu
   const lrp = lrpOf(state, instance);
   if (lrp === undefined || !hasMounts(lrp)) return {};
   const use =
-    volumesOf(lrp, instance).find((one) => isHomed(volumeOf(state, one))) ?? writtenAlone(state, instance)[0];
+    volumesOf(lrp, instance).find((use) => isHomed(volumeOf(state, use))) ?? writtenAlone(state, instance)[0];
   return use === undefined ? {} : { volume: volumeText(use) };
 }
 
@@ -201,16 +205,16 @@ function waitForOldWriter(state: ClusterState, work: LrpWork, old: ActualLrp, is
   const { storage } = work;
   if (storage === undefined || storage.wait !== undefined) return work;
   const written = isAway ? writtenAlone(state, old) : writtenBy(state, old);
-  const use = written.find((one) => storage.read.some(({ key }) => key === volumeKey(one)));
+  const use = written.find((use) => storage.read.some(({ key }) => key === volumeKey(use)));
   if (use === undefined) return work;
 
   const { cellId } = old;
-  const said = isAway ? 'is lost' : undefined;
+  const detail = isAway ? 'is lost' : undefined;
   const cause = {
     code: 'volume-in-use',
     wanted: [volumeText(use)],
     cellId,
-    ...(said && { said }),
+    ...(detail && { said: detail }),
   } satisfies Cause;
   const change = isAway
     ? `bring host ${cellId} back online. Alternatively, make sure that it is powered off, then run: skep host forget ${cellId}`

@@ -24,6 +24,7 @@ export function obstacleOn(
   claimsOn(state, cellId, (key, claim) => {
     if (!drills.has(key)) tally.add(claim);
   });
+
   const cell = withoutPreemption(auctionCell(state, presence, tally));
   if (cell.unusable !== undefined) return `host ${cellId} is unschedulable: ${cell.unusable}`;
   const users = volumes.flatMap((id) => usersOf(state, id).filter(({ kind }) => kind === 'lrp'));
@@ -32,9 +33,10 @@ export function obstacleOn(
   );
   const [refused] = auction([cell], work, settledOptions(state)).unplaced;
   if (refused === undefined) return undefined;
-  const { work: one, refusal } = refused;
+
+  const { work: unplacedWork, refusal } = refused;
   const why = refusal.nearest === undefined ? refusal.message : `it lacks ${refusal.nearest.lacks}`;
-  return `host ${cellId} cannot run ${one.kind === 'lrp' ? instanceName(one.guid, one.index) : one.guid}: ${why}`;
+  return `host ${cellId} cannot run ${unplacedWork.kind === 'lrp' ? instanceName(unplacedWork.guid, unplacedWork.index) : unplacedWork.guid}: ${why}`;
 }
 
 /** A failover drill is cancelled as soon as volumes need its host, so its instances are no obstacle. */
@@ -56,7 +58,7 @@ function workOf(
   const lrp = state.desired.get(guid)?.value;
   if (lrp === undefined) return [];
   return [...(state.actual.get(guid)?.keys() ?? [])].flatMap((index) => {
-    const use = volumesOf(lrp, { index }).find((one) => volumes.some((id) => isSameVolume(id, one)));
+    const use = volumesOf(lrp, { index }).find((use) => volumes.some((id) => isSameVolume(id, use)));
     if (use === undefined || !isWanted(lrp, index)) return [];
     // A sticky instance does not follow its volume.
     const pinnedTo = state.actual.get(guid)?.get(index)?.ordinary?.value.home;

@@ -60,9 +60,11 @@ export async function prepareExport(
   const query = validate(exportQuerySchema, asked, 'query');
   const call = { actor: caller.actor, requestId: caller.requestId, signal };
   await currentState(context, signal);
+
   const found = existingVolume(context.replica.state, query);
   const home = homeWithData(context.replica.state, found);
   refuseOutsideWriters(context.replica.state, found);
+
   // No byte leaves before the event log says who asked.
   const line = putEvent(context, call, {
     type: 'volume.exported',
@@ -70,6 +72,7 @@ export async function prepareExport(
     message: 'requested a full export',
   });
   await write(context, call, [], () => ({ puts: [line], result: undefined }));
+
   const { id, data, domain, name, epoch, backup } = found;
   const pauseLimitMs = query.pauseLimitMs ?? backup?.pauseLimitMs ?? backupDefaults.pauseLimitMs;
   const ask = { action: 'export', volume: { id, data, domain, name, epoch }, pauseLimitMs } as const;
@@ -110,6 +113,7 @@ export async function prepareImport(
       to,
       await openAsk(context, to, { action: 'import', set: setOf(volume, set), hostPath }, signal),
     );
+
     const job = {
       kind: 'import',
       id: randomName(context.rng),

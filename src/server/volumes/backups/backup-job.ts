@@ -87,9 +87,11 @@ export function commandsLrp(
   const owner = named && state.desired.get(named.service)?.value;
   if (named && owner && containersMounting(owner, volume).some(({ sidecar }) => sidecar === named.sidecar))
     return named;
+
   const users = usersOf(state, volume).filter(({ kind }) => kind === 'lrp');
   const names = users.filter(({ guid, readOnly }) => (runIn === undefined ? !readOnly : guid === runIn));
   if (names.length === 1 || (names.length === 0 && runIn === undefined)) return { service: names[0]?.guid };
+
   const message =
     runIn === undefined ? 'multiple services write to the volume' : `${runIn} does not mount the volume`;
   throw new SkepError('InvalidRequest', `${message}, so Skep cannot tell where to run the backup commands`, {
@@ -120,8 +122,9 @@ function whoRuns(state: ClusterState, volume: Volume, settings: BackupSettings) 
   );
   const { before, after } = settings;
   if (!before && !after) return { writers, note: '' };
+
   const named = commandsLrp(state, volume, settings);
-  const { instanceGuid, lrp } = running.find((one) => one.lrp.guid === named.service) ?? {};
+  const { instanceGuid, lrp } = running.find((instance) => instance.lrp.guid === named.service) ?? {};
   if (instanceGuid === undefined || lrp === undefined)
     return { writers, note: '; no instance was running, so the backup commands were skipped' };
   const sidecar = named.sidecar ?? containersMounting(lrp, volume)[0]?.sidecar;
@@ -174,10 +177,12 @@ async function partOf({ context, signal }: Job, volume: Volume, group: string | 
   if (settings === undefined) throw new SkepError('InvalidRequest', 'it has no backup target');
   const repository = await storedRepository(context, 'backup', volume, signal);
   const isOfCluster = settings.ofCluster !== undefined;
+
   // The user may have moved a damaged repository away.
   const mayBeMissing = settings.isNew === true || hasDamage(context, volume);
   if (isOfCluster && mayBeMissing) await ensureRepository(context, repository, signal);
   const { note, ...who } = whoRuns(context.replica.state, volume, settings);
+
   // The rule of retention counts the backups of one name, so they keep theirs after a rename.
   const { domain, name } = volume.backedUpAs ?? volume;
   const mayCreate = mayBeMissing && !isOfCluster;
@@ -208,7 +213,7 @@ async function backUp(job: Job, home: CellId, parts: readonly Part[]): Promise<M
   // An older cell knows only this ask.
   if (first !== undefined && second === undefined)
     return [await askAboutBackups(job, home, { action: 'backUp', ...first.ask, pauseLimitMs }, madeSchema)];
-  const ask = { action: 'backUpTogether', parts: parts.map((one) => one.ask), pauseLimitMs } as const;
+  const ask = { action: 'backUpTogether', parts: parts.map((part) => part.ask), pauseLimitMs } as const;
   return await askAboutBackups(job, home, ask, z.array(madeSchema).length(parts.length));
 }
 
@@ -230,6 +235,7 @@ async function backUpInOnePause(job: Job, home: CellId, volumes: Job['volumes'])
     for (const volume of volumes)
       parts.push(await partOf(job, volumeOf(context.replica.state, volume) ?? volume, group));
     const answers = await backUp(job, home, parts);
+
     return parts.flatMap((part, place) => {
       const made = answers[place];
       return made
@@ -289,7 +295,7 @@ async function run(job: Job): Promise<void> {
   if (job.job.run === undefined) await coverFirstBackups(job, made);
 
   // A damaged repository is no failure of the other volumes in the group.
-  for (const one of made) ends.set(one.volume.id, await tidy(job, home, one, made));
+  for (const part of made) ends.set(part.volume.id, await tidy(job, home, part, made));
   const endOf = ({ id }: Volume) => ends.get(id) as End;
   await job.save(
     (volume) => jobEnded(volume, { ...endOf(volume), at: context.clock.now() }),
@@ -325,18 +331,18 @@ function recordBackups(
 ): Promise<void> {
   const { run: runId } = job.job;
   return job.save((volume) => {
-    const one = made.find((part) => part.volume.id === volume.id);
-    if (one === undefined) return withRunFailure(volume, ends.get(volume.id)?.text);
+    const result = made.find((part) => part.volume.id === volume.id);
+    if (result === undefined) return withRunFailure(volume, ends.get(volume.id)?.text);
     return noting(volume, {
-      last: one.backup,
+      last: result.backup,
       isNew: undefined,
-      warnings: one.warnings?.length ? one.warnings.map(clipReason) : undefined,
-      localTo: one.isLocal ? home : undefined,
+      warnings: result.warnings?.length ? result.warnings.map(clipReason) : undefined,
+      localTo: result.isLocal ? home : undefined,
       // So a verification that fails is followed by one that reads everything.
-      ...(one.verifyPercent !== undefined && { verifiedAt: undefined }),
+      ...(result.verifyPercent !== undefined && { verifiedAt: undefined }),
       ...(runId !== undefined && {
-        forCluster: backupSchema.parse(one.backup),
-        inRun: { id: runId, failure: one.dumpFailure },
+        forCluster: backupSchema.parse(result.backup),
+        inRun: { id: runId, failure: result.dumpFailure },
       }),
     });
   });
@@ -369,7 +375,9 @@ async function applyRetention(
 
   if (verifyPercent === 100 && hasDamage(context, volume))
     await recordMissing(context, call, [partOfVolume(volume)]);
-  await job.save((one) => (one.id === volume.id ? noting(one, { verifiedAt: context.clock.now() }) : one));
+  await job.save((stored) =>
+    stored.id === volume.id ? noting(stored, { verifiedAt: context.clock.now() }) : stored,
+  );
   return `; verified ${verifyPercent}% of the repository${kept}`;
 }
 
@@ -399,7 +407,8 @@ async function tidy(job: Job, home: CellId, made: Part & Made, all: readonly Par
   const pause = backup.pauseMs === 0 ? 'no pause' : `a pause of ${(backup.pauseMs / 1_000).toFixed(1)} s`;
   const others = job.volumes.filter(({ id }) => id !== volume.id);
   const apart = others.filter(
-    ({ id }) => !all.some((one) => one.volume.id === id && one.ask.group && one.ask.group === made.ask.group),
+    ({ id }) =>
+      !all.some((part) => part.volume.id === id && part.ask.group && part.ask.group === made.ask.group),
   );
   const [relation, named] =
     apart.length > 0 ? ['but not at the same moment as', apart] : ['together with', others];

@@ -18,7 +18,7 @@ const isSameMoment = (a: DataSet, b: DataSet): boolean =>
 
 const copiesAt = (volumes: readonly Volume[], set: DataSet): FoundPoint[] =>
   volumes.flatMap((volume) => {
-    const own = volume.sets.findLast((one) => isSameMoment(one, set));
+    const own = volume.sets.findLast((candidate) => isSameMoment(candidate, set));
     return own ? copyPoint(volume, own) : [];
   });
 
@@ -69,9 +69,11 @@ async function backupMoments(
 
   return (start < 0 ? [] : own.slice(start)).map(({ point: { id, backup } }) => {
     const listed = manifests.flatMap(({ volumes: entries }) => {
-      const entry = entries.find((one) => one.backup.id === id && one.failure === undefined);
-      return entries.flatMap((one) =>
-        entry?.mountedWith.includes(one.name) && one.failure === undefined ? one.backup.id : [],
+      const entry = entries.find((entry) => entry.backup.id === id && entry.failure === undefined);
+      return entries.flatMap((candidate) =>
+        entry?.mountedWith.includes(candidate.name) && candidate.failure === undefined
+          ? candidate.backup.id
+          : [],
       );
     });
     const isTogether = ({ point }: FoundPoint) =>

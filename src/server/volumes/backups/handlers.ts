@@ -200,7 +200,7 @@ function withEscapedExclusions(body: HandlerInput<'setVolumeBackup'>['body']): t
  */
 export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { params, body }, call) => {
   const { password, s3, ssh, ...given } = withEscapedExclusions(body);
-  const hasKeys = [given.target, password, s3, ssh].some((one) => one !== undefined);
+  const hasKeys = [given.target, password, s3, ssh].some((value) => value !== undefined);
   const application = call.caller?.application;
   // Whoever chooses these can read the volume. A user for one application needs a grant instead.
   if (call.caller && application === undefined && (hasKeys || given.before || given.after || given.runIn))
@@ -226,12 +226,14 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
     ]);
 
   const since = context.clock.now();
-  const merged = (one: Volume): VolumeBackup => {
-    const old = one.backup ?? one.suspendedBackup;
+  const merged = (stored: Volume): VolumeBackup => {
+    const old = stored.backup ?? stored.suspendedBackup;
     // A target of its own gets the default schedule and retention, unless the user has set them.
     const { schedule, keep } = backupDefaults;
-    const usual = old?.ofCluster !== undefined && hasKeys ? { schedule, keep, ...customSettings(one) } : {};
+    const usual =
+      old?.ofCluster !== undefined && hasKeys ? { schedule, keep, ...customSettings(stored) } : {};
     const all = { ...backupDefaults, ...old, ...usual, ...given, target, since } as VolumeBackup;
+
     return {
       ...all,
       ...calendarToStore(all, old),
@@ -318,10 +320,12 @@ const removeVolumeBackup: Handler<'removeVolumeBackup'> = async (context, { para
     if (volume === undefined) throw noSuchVolume(state, params);
     refuseWhileInUse(volume);
     refuseLosingSettings(state, volume);
+
     const { target, ofCluster } = settingsOf(volume);
     const forgotten = ofCluster === undefined ? `; deleted the stored password for ${target}` : '';
     const message = clipReason(`backups disabled${forgotten}`);
     const line = putEvent(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
+
     // Otherwise the next backup of the cluster would take it.
     const off = state.clusterBackup && { noBackup: true };
     const puts = [put(key, { ...withoutBackups(volume), ...off }), line];

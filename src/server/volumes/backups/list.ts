@@ -34,8 +34,8 @@ export async function backupsFor(
   const repository = from ?? (await storedRepository(context, 'backup', volume, call.signal));
   const { exists, ...listed } = await listing(context, cell, repository, call);
   const stored = volumeText(volume.backedUpAs ?? volume);
-  const backups = listed.backups.map((one) =>
-    one.volume === stored ? { ...one, volume: volumeText(volume) } : one,
+  const backups = listed.backups.map((backup) =>
+    backup.volume === stored ? { ...backup, volume: volumeText(volume) } : backup,
   );
   if (exists || (from === undefined && volume.backup?.isNew === true))
     return { volume, cell, repository, backups };

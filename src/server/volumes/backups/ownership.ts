@@ -62,6 +62,7 @@ export async function sparedBackups(job: Job, volume: Volume): Promise<string[] 
   const skipped =
     context.clock.now() < (volume.skippedUntil ?? Infinity) ? (volume.skippedBackups ?? []) : [];
   if (state.clusterBackup === undefined) return volume.backup?.ofCluster === undefined ? skipped : undefined;
+
   // A run whose backup of it has failed names the one that was the last before this job.
   const next = volumeOf(state, volume)?.backup?.forCluster ?? volume.backup?.last;
   return await whileOwner({ context, call, signal, volumes: [volume] }, async (target, snapshots) => {

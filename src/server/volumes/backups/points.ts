@@ -58,7 +58,7 @@ async function* originsOf(
   if (state.clusterBackup === undefined) return;
   const { target, snapshots } = await openTarget(context, signal);
   for await (const manifest of manifestsOf(context, target, snapshots, signal)) {
-    const entry = manifest.volumes.find((one) => isSameVolume(one, id));
+    const entry = manifest.volumes.find((entry) => isSameVolume(entry, id));
     const repository = entry && repositoryOfVolume(target.target, target.login, entry);
     if (entry === undefined || repository === undefined || seen.has(repository.target)) continue;
 
@@ -187,7 +187,7 @@ async function copyOrNewerBackup(
 
 function latestCopy(state: ClusterState, volume: Volume, until: number): FoundPoint | undefined {
   const [set] = volume.sets
-    .filter((one) => one.at <= until && hasSet(state, one))
+    .filter((set) => set.at <= until && hasSet(state, set))
     .sort((a, b) => b.at - a.at);
   return set && copyPoint(volume, set);
 }

@@ -28,6 +28,7 @@ export async function relayCopy(
       action: 'exportCopy',
       source: { volumeId: copy.volumeId, setId: copy.id },
     });
+
     // If the receiver has left, its last frame says why.
     const send = (frame: Uint8Array) => receiver.socket.send(frame).catch(() => undefined);
     const pump = async (): Promise<void> => {

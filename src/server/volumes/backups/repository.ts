@@ -135,9 +135,11 @@ export function writersOf(
 ): Writer[] {
   return usersOf(state, volume).flatMap(({ kind, guid, readOnly }) => {
     if (kind !== 'lrp' || readOnly) return [];
-    const lrp = running.find((one) => one.guid === guid) ?? state.desired.get(guid as ProcessGuid)?.value;
+    const lrp =
+      running.find((service) => service.guid === guid) ?? state.desired.get(guid as ProcessGuid)?.value;
     if (lrp === undefined) return [];
-    const own = containersMounting(lrp, volume).filter((one) => !one.readOnly);
+
+    const own = containersMounting(lrp, volume).filter((container) => !container.readOnly);
     // During an update, only the other definition may write to it.
     return (own.length > 0 ? own : [{ sidecar: undefined, image: lrp.image }]).map(({ sidecar, image }) => ({
       guid: withSidecarName(guid, sidecar),

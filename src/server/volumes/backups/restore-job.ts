@@ -199,7 +199,9 @@ async function fetchData(running: Running, volume: Volume): Promise<void> {
   else if (job.kind === 'import' && job.copy !== undefined) await relayCopy(running, job.copy, job.to, set);
   else return;
 
-  await running.save((one) => (one.id === volume.id ? { ...one, job: { ...jobOf(one), set: set.id } } : one));
+  await running.save((stored) =>
+    stored.id === volume.id ? { ...stored, job: { ...jobOf(stored), set: set.id } } : stored,
+  );
 }
 
 async function fetchBackup(
@@ -242,8 +244,8 @@ function refuseMissing(job: JobOf<Kind>, lacks: readonly string[] = []): void {
 
 /** Deletes the keys of a foreign repository. A server that no longer leads leaves them for the next one. */
 async function forgetKeys({ context, call, volumes }: Running): Promise<void> {
-  const deletes = volumes.flatMap((one) =>
-    one.job?.kind === 'restore' && one.job.isForeign ? backupKeysKey('restore', one) : [],
+  const deletes = volumes.flatMap((volume) =>
+    volume.job?.kind === 'restore' && volume.job.isForeign ? backupKeysKey('restore', volume) : [],
   );
   if (call.signal.aborted || deletes.length === 0) return;
   await write(context, call, [], () => ({

@@ -56,7 +56,7 @@ async function findSource(context: ApiContext, input: Input, call: Call): Promis
 
   if (from !== undefined || isPlain) {
     const { repository, cell, backups } = await backupsFor(context, input, call);
-    const candidates = backups.filter((one) => one.at <= (at ?? Infinity));
+    const candidates = backups.filter((backup) => backup.at <= (at ?? Infinity));
     const origin = { repository, volumeId: from ? '' : (volume?.id ?? ''), isDeleted: false };
     if (from !== undefined || candidates.some(({ id }) => (point ?? id).startsWith(id)))
       return backupPoint(origin, cell, chosenBackup(candidates, volumeText(params), point));
@@ -94,7 +94,7 @@ async function planItems(context: ApiContext, input: Input, call: Call) {
 
   const others = linkedVolumes(state, [into])
     .flatMap((id) => volumeOf(state, id) ?? [])
-    .filter((one) => one.id !== into.id && !isEmpty(one));
+    .filter((volume) => volume.id !== into.id && !isEmpty(volume));
   const isGroup = body.group === true && others.length > 0;
   if (!isGroup) refuseApart(state, into, to);
   const volumes = [into, ...others] as const;
@@ -102,7 +102,7 @@ async function planItems(context: ApiContext, input: Input, call: Call) {
     ? await groupPoints(context, call, volumes, found, (body.point ?? body.backup) !== undefined)
     : [found];
 
-  const items = points.map((one, place): RestoreItem => ({ ...one, into: volumes[place] ?? into, to }));
+  const items = points.map((point, place): RestoreItem => ({ ...point, into: volumes[place] ?? into, to }));
   if (isGroup || found.point.kind !== 'backup') refuseOlderHosts(state, capabilities.smallRestores);
   for (const item of items) refuseItem(state, item);
   return { items, to, found, leftOut: isGroup ? [] : others };

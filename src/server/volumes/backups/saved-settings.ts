@@ -41,8 +41,10 @@ export async function reapplySettings(context: ApiContext, call: Call, volume: V
   if (settings === undefined || isDeepStrictEqual(settings, backupSettingsSchema.parse(backup))) return;
 
   await changeVolumes(context, call, [volume], {
-    change: (one) =>
-      one.backup?.since === backup.since ? { ...one, backup: withSettings(one.backup, settings) } : one,
+    change: (stored) =>
+      stored.backup?.since === backup.since
+        ? { ...stored, backup: withSettings(stored.backup, settings) }
+        : stored,
     line: reappliedLine,
   });
 }

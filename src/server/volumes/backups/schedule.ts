@@ -43,7 +43,7 @@ export function backupGroup(state: ClusterState, volume: Volume): Volume[] {
   const home = volume.home && state.cells.get(volume.home)?.value;
   if (!cellKnows(home, capabilities.clusterBackups)) return [volume];
   return togetherWith(state, volume).filter(
-    (one) => one === volume || (one.backup !== undefined && one.isNew !== true),
+    (member) => member === volume || (member.backup !== undefined && member.isNew !== true),
   );
 }
 

@@ -28,11 +28,11 @@ export async function stopServices(
   const isRunning = ({ actual, cells }: ClusterState, guid: ProcessGuid): boolean =>
     [...(actual.get(guid)?.values() ?? [])]
       .flatMap(({ ordinary, evacuating }) => [ordinary, evacuating])
-      .some((one) => one?.value.cellId !== undefined && cells.has(one.value.cellId));
+      .some((record) => record?.value.cellId !== undefined && cells.has(record.value.cellId));
   const waitMs = defaults.stopDeadlineMs + Math.max(...lrps.map(stopTimeMs));
   if (await until(job, waitMs, (state) => !guids.some((guid) => isRunning(state, guid)))) return;
 
-  const guid = guids.find((one) => isRunning(context.replica.state, one));
+  const guid = guids.find((guid) => isRunning(context.replica.state, guid));
   throw new SkepError('Timeout', `${guid} did not stop within ${spanOf(waitMs)}`, {
     hint: `see: skep why ${guid}`,
   });

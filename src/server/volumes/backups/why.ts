@@ -17,18 +17,19 @@ export function withRestores(
   instances: Why['instances'],
   now: number,
 ): Why['instances'] {
-  return instances.map((one) => {
-    const { actual } = one;
+  return instances.map((instance) => {
+    const { actual } = instance;
     const isCrashing = actual.crashCount > 0 && (actual.state !== 'RUNNING' || now - actual.since < steadyMs);
     const lrp = isCrashing ? lrpOf(state, actual) : undefined;
-    if (lrp === undefined) return one;
+    if (lrp === undefined) return instance;
+
     const [found] = volumesOf(lrp, actual).flatMap((use) => {
       const volume = volumeOf(state, use);
       if (volume?.restored === undefined || !hasCrashedSince(actual, volume.restored.at)) return [];
       return restoreBehindCrash(volume, lrp.guid, writersOf(state, volume), now) ?? [];
     });
-    if (found === undefined) return one;
-    const hint = [...found.ways, ...(one.hint === undefined ? [] : [one.hint])].join('\n');
-    return { ...one, summary: `${one.summary}\n${found.text}`, ...(hint !== '' && { hint }) };
+    if (found === undefined) return instance;
+    const hint = [...found.ways, ...(instance.hint === undefined ? [] : [instance.hint])].join('\n');
+    return { ...instance, summary: `${instance.summary}\n${found.text}`, ...(hint !== '' && { hint }) };
   });
 }

@@ -21,12 +21,12 @@ export const writtenVolumes = (state: ClusterState, lrp: DesiredLrp, instance: I
   volumesOf(lrp, instance).flatMap((use) => (use.mount.readOnly ? [] : (volumeOf(state, use) ?? [])));
 
 const ownEntry = ({ hostnames }: Volume, lrp: DesiredLrp, index: number): RecordedHostname | undefined =>
-  hostnames?.find((one) => one.service === serviceOf(lrp) && one.index === index);
+  hostnames?.find((hostname) => hostname.service === serviceOf(lrp) && hostname.index === index);
 
 /** The entries of removed services, and the remaining writers that have no hostname yet. */
 function unmatched(volume: Volume, users: readonly DesiredLrp[], index: number) {
-  const isOrphan = (one: RecordedHostname) =>
-    one.index === index && !users.some((lrp) => serviceOf(lrp) === one.service);
+  const isOrphan = (hostname: RecordedHostname) =>
+    hostname.index === index && !users.some((lrp) => serviceOf(lrp) === hostname.service);
   const isHeir = (lrp: DesiredLrp) =>
     lrp.hostname === undefined &&
     !isTool(lrp) &&
@@ -89,6 +89,6 @@ export function withHostname(volume: Volume, lrp: DesiredLrp, index: number, nam
   const own = ownEntry(volume, lrp, index);
   if (own === undefined ? isFull(volume) : own.name === name) return volume;
 
-  const others = (volume.hostnames ?? []).filter((one) => one !== own && one.name !== name);
+  const others = (volume.hostnames ?? []).filter((hostname) => hostname !== own && hostname.name !== name);
   return { ...volume, hostnames: [...others, { service: serviceOf(lrp), index, name }] };
 }

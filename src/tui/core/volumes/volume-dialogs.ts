@@ -250,6 +250,7 @@ export function restoreDialog(volume: VolumeView, backupId?: string): Page {
   };
   if (volume.homeState !== 'away')
     return askFirst({ title, route: 'listVolumeBackups', input: { params, body: {} }, answered });
+
   return askFirst(
     withCell(title, volume, (field, choice) => ({
       verb: 'List backups',

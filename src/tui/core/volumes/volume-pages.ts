@@ -55,6 +55,7 @@ export function volumeRow(volume: VolumeView, context: PageContext): Row {
   const warning = hasFailed ? `the ${end.noun} failed: ${end.text}` : problem?.text;
   const isBad = problem?.severity === 'error';
   const why = isBad ? copy || problem.text : [cells['USED BY'], doing ?? warning].filter(Boolean).join('; ');
+
   return {
     key: text,
     values: { ...cells, name: text, why: withLocalTimes(why, context) },
@@ -108,6 +109,7 @@ function setRow(volume: VolumeView, set: DataSet, context: PageContext): Row {
     delete: asks(() => standbyOffDialog(volume)),
     restore: prompts(`volume restore ${volume.text}@standby --as ${volume.text}-restored`),
   };
+
   return {
     key: set.id,
     values: { name, at: set.at, size: sizeText(set.damage ? undefined : set.bytes), what },
