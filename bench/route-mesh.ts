@@ -4,8 +4,8 @@
  */
 import { meshMtu } from '../src/model/mesh.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
-import { spotsOf } from '../test/kit/services/spots.ts';
-import { idler } from '../test/kit/services/web-lrps.ts';
+import { spotsOf } from '../test/kit/networking/spots.ts';
+import { idler } from '../test/kit/networking/web-lrps.ts';
 import { eventually } from '../test/kit/wait.ts';
 import { programOnHosts, rigHere } from './hosts/rig.ts';
 import { type BenchOptions, type Measurements, median } from './report.ts';

@@ -7,7 +7,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { ListedService, ServicesMessage } from '../src/api/services/service-list.ts';
+import type { ListedService, ServicesMessage } from '../src/api/networking/service-list.ts';
 import { silentLog } from '../src/base/log.ts';
 import { systemClock } from '../src/base/node/system-clock.ts';
 import { systemRng } from '../src/base/node/system-rng.ts';
@@ -16,7 +16,7 @@ import { linuxKernel } from '../src/router/kernel/linux-kernel.ts';
 import { keepServiceList } from '../src/router/list.ts';
 import type { Router } from '../src/router/ports.ts';
 import { startRouter } from '../src/router/router.ts';
-import { listedInstance, listedService, RouterWorld } from '../test/kit/services/router-world.ts';
+import { listedInstance, listedService, RouterWorld } from '../test/kit/networking/router-world.ts';
 import { eventually } from '../test/kit/wait.ts';
 
 const services = 5_000;

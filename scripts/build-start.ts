@@ -7,7 +7,7 @@ import { build, type Plugin } from 'esbuild';
 
 const namespace = 'start';
 const main = 'src/cli/main.ts';
-const command = 'src/cli/lrps/ps.ts';
+const command = 'src/cli/workloads/ps.ts';
 
 /** The files that are loaded before `skep ps` can run. */
 async function filesAtStart(root: string): Promise<Set<string>> {

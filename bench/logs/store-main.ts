@@ -4,9 +4,9 @@
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { hiderOf } from '../../src/agent/core/hide-secrets.ts';
 import { CellLogs } from '../../src/agent/logs/cell-logs.ts';
 import type { Container } from '../../src/agent/runtime.ts';
-import { hiderOf } from '../../src/agent/secrets/core/hide-secrets.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { paceCollections } from '../../src/base/node/own-process.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';

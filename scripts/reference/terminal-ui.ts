@@ -4,8 +4,8 @@ import { type ActionId, actionIds, actions } from '../../src/tui/core/actions.ts
 import { commands } from '../../src/tui/core/app/command-table.ts';
 import { type ActionGroup, groupOf } from '../../src/tui/core/app/help-page.ts';
 import { paneCommands } from '../../src/tui/core/consoles/workspace-keys.ts';
+import { kindsWith } from '../../src/tui/core/resources/resource-keys.ts';
 import { keyTitle } from '../../src/tui/core/screen/key.ts';
-import { kindsWith } from '../../src/tui/core/things/thing-keys.ts';
 import { table } from './fields.ts';
 
 export const terminalUiPage = (): string => `# Terminal UI keys and commands

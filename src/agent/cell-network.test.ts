@@ -1,7 +1,7 @@
 /** What a cell does with the router of its host. The engine, the servers and the router are in memory. */
 import { expect, test, vi } from 'vitest';
 import { type CellWorldOptions, cellWorld } from '../../test/kit/cells/cell-world.ts';
-import { fakeRouter } from '../../test/kit/services/fake-router.ts';
+import { fakeRouter } from '../../test/kit/networking/fake-router.ts';
 import { SkepError } from '../base/core/errors.ts';
 
 const tcp = (port: number) => ({ port, protocol: 'tcp' as const });

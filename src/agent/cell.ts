@@ -26,15 +26,15 @@ import type { HostFacts } from './host.ts';
 import { type ImageSupply, imageSupply } from './images/exchange.ts';
 import { Links } from './links/links.ts';
 import type { StreamTarget } from './links/stream-target.ts';
-import { type Streams, type StreamsOptions, serveStreams } from './links/streams.ts';
+import { followSinks } from './log-sinks/follow.ts';
 import { logStreams } from './logs/start-logs.ts';
 import { keepPresence, type Presence } from './presence.ts';
 import { RequestLog } from './request-log.ts';
 import type { Container, RuntimeEvent } from './runtime.ts';
-import { followSinks } from './sinks/follow.ts';
+import { type Streams, type StreamsOptions, serveStreams } from './streams/streams.ts';
+import { volumeAsks } from './streams/volume-requests.ts';
 import { Upgrades } from './upgrades.ts';
 import { Usage } from './usage.ts';
-import { volumeAsks } from './volumes/asks.ts';
 import { VolumeKeeper } from './volumes/keeper.ts';
 import { OutsideWriters } from './volumes/outside-writers.ts';
 import { startConfirmer } from './workloads/confirmer.ts';
@@ -300,7 +300,7 @@ class RunningCell implements Cell {
     const presence = { stayFor, stayNoLonger: () => this.#presence.stayNoLonger() };
     const find: StreamsOptions['find'] = (target, previous) => this.#find(target, previous);
     const load = async () =>
-      (await import('./links/copy-forward.ts')).copyForwardStreams(this.#cell, { ...this.#options, find });
+      (await import('./streams/copy-forward.ts')).copyForwardStreams(this.#cell, { ...this.#options, find });
     let copyForward: ReturnType<typeof load> | undefined;
 
     return serveStreams({
@@ -317,7 +317,8 @@ class RunningCell implements Cell {
       cellId: config.cellId,
       find,
       copyForward: () => (copyForward ??= load()),
-      callback: async (...asked) => (await import('./steps/callback.ts')).sendCallback(this.#cell, ...asked),
+      callback: async (...asked) =>
+        (await import('./workloads/callback.ts')).sendCallback(this.#cell, ...asked),
       prepare: (...asked) =>
         prepareStart(
           this.#cell,

@@ -11,9 +11,9 @@ import type { EnvVar, PullPolicy } from '../model/workload.ts';
 import type { ContainerFiles } from './copy/ports.ts';
 import type { Container, ContainerIdentity, ContainerMount, ContainerSpec } from './core/container.ts';
 import type { ImageHealthcheck } from './core/healthcheck.ts';
+import type { PullProgress } from './core/pull-progress.ts';
+import type { StoredImage } from './core/stored-image.ts';
 import type { SwarmPort } from './core/swarm.ts';
-import type { StoredImage } from './images/core/old-images.ts';
-import type { PullProgress } from './images/core/pull-progress.ts';
 
 export type {
   Container,

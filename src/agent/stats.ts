@@ -2,6 +2,7 @@
  * Measures the host and its containers for clients that watch. All clients share one measurement, and nothing is
  * measured while nobody watches.
  */
+
 import { type StatsSample, statsIntervalMs } from '../api/cells/stats-shapes.ts';
 import type { Clock } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
@@ -13,7 +14,7 @@ import { type Container, containerKey } from './core/container.ts';
 import { type ContainerReading, containerSample, type HostReading, hostSample } from './core/stats-rates.ts';
 import type { Meter } from './host.ts';
 import { drain, sendControl, sendData } from './links/send.ts';
-import type { StatsRequest, StreamService } from './links/streams.ts';
+import type { StatsRequest, StreamService } from './links/stream-service.ts';
 
 /** Time between the two readings of a first sample. */
 const firstRateMs = 250;

@@ -1,6 +1,7 @@
 /**
  * Upgrades this host when an operator asks for it. It receives the release file and installs it, one upgrade at a time.
  */
+
 import { type UpgradeOrder, upgradeOrderSchema } from '../api/auth/server-shapes.ts';
 import { unpackFrame } from '../api/cells/stream-frames.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -9,7 +10,7 @@ import type { Socket } from '../base/socket.ts';
 import { defaults } from '../model/defaults.ts';
 import type { Installer } from './host.ts';
 import { sendControl, sendData } from './links/send.ts';
-import type { StreamService, UpgradeRequest } from './links/streams.ts';
+import type { StreamService, UpgradeRequest } from './links/stream-service.ts';
 import type { Presence } from './presence.ts';
 
 export interface UpgradesOptions {

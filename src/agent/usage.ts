@@ -2,6 +2,7 @@
  * Measures the CPU and memory of all containers every 15 s, keeps them, and tells the servers. What somebody
  * looks at is measured every 2 s. Clients that want everything about a container get more: see stats.ts.
  */
+
 import type { MeasureOrder } from '../api/cells/cell-protocol.ts';
 import type { NamedMetrics } from '../api/cells/metrics-message.ts';
 import { statsIntervalMs } from '../api/cells/stats-shapes.ts';
@@ -23,7 +24,7 @@ import type { HostReading } from './core/stats-rates.ts';
 import { type Measured, UsageHistory } from './core/usage-history.ts';
 import type { Meter } from './host.ts';
 import { sendData } from './links/send.ts';
-import type { StatsRequest, StreamService } from './links/streams.ts';
+import type { StatsRequest, StreamService } from './links/stream-service.ts';
 import type { MetricFiles } from './metrics/files.ts';
 import { MetricRecorder } from './metrics/recorder.ts';
 import { Stats } from './stats.ts';

@@ -30,16 +30,16 @@ import { hostDisksSchema, hostProcessesSchema } from './cells/host-inspection.ts
 import { usageQuerySchema, usageSchema } from './cells/usage-shapes.ts';
 import { checkableRoutes } from './checkable-routes.ts';
 import { failoverRoutes } from './failover/routes.ts';
-import { followRoutes } from './follow/follow-routes.ts';
+import { followRoutes } from './gitops/follow-routes.ts';
 import { peerRoutes } from './hosts/peer-routes.ts';
 import { upkeepRoutes } from './hosts/upkeep-routes.ts';
 import { imageListRoutes } from './images/image-list-routes.ts';
 import { registryRoutes } from './images/registry-routes.ts';
-import { cellViewSchema, instanceViewSchema, lrpViewSchema, taskViewSchema } from './lrps/row-shapes.ts';
-import { taskRoutes } from './lrps/task-routes.ts';
+import { sinkRoutes } from './log-sinks/sink-routes.ts';
 import { meshRoutes } from './mesh/mesh-routes.ts';
 import { pathRoutes } from './mesh/path-routes.ts';
 import { historyQuerySchema, historySchema } from './metrics/history-shapes.ts';
+import { serviceQueryShape, serviceTraceSchema, serviceViewSchema } from './networking/service-shapes.ts';
 import { paths } from './paths.ts';
 import { recoveryRoutes } from './recovery/recovery-routes.ts';
 import { rehearsalRoutes } from './rehearsals/rehearsal-routes.ts';
@@ -48,22 +48,22 @@ import { edgeRoutes } from './routes/edge-routes.ts';
 import { httpsRoutes } from './routes/https-routes.ts';
 import { scheduleRoutes } from './schedules/schedule-routes.ts';
 import { secretRoutes } from './secrets/secret-routes.ts';
-import { serviceQueryShape, serviceTraceSchema, serviceViewSchema } from './services/service-shapes.ts';
-import { sinkRoutes } from './sinks/sink-routes.ts';
 import { backupViewSchema, doctorSchema, storeMetricsSchema } from './status/doctor-shapes.ts';
 import { lackSchema } from './status/in-force.ts';
 import { ifShownSchema, planRequestSchema, planSchema } from './status/plan-shapes.ts';
 import { statusSchema } from './status/status-shapes.ts';
 import { whySchema } from './status/why-shapes.ts';
-import { storyQuerySchema, storySchema } from './story/story-shapes.ts';
+import { storyQuerySchema, storySchema } from './timeline/story-shapes.ts';
 import { rolloutRoutes } from './updates/rollout-routes.ts';
 import { viewRowsSchema } from './views/view-shapes.ts';
 import { backupRoutes } from './volumes/backup-routes.ts';
 import { undoRoutes } from './volumes/undo-routes.ts';
 import { volumeCopyRoutes } from './volumes/volume-copy-routes.ts';
 import { volumeRoutes } from './volumes/volume-routes.ts';
+import { cellViewSchema, instanceViewSchema, lrpViewSchema, taskViewSchema } from './workloads/row-shapes.ts';
+import { taskRoutes } from './workloads/task-routes.ts';
 
-export type { CellView, InstanceView, LrpView } from './lrps/row-shapes.ts';
+export type { CellView, InstanceView, LrpView } from './workloads/row-shapes.ts';
 
 /** Lists come in pages. */
 const page = {

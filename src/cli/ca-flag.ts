@@ -1,7 +1,7 @@
 /** Reads the file of `--ca`, in PEM or DER. */
 import type { Cli } from './cli.ts';
-import { readFile } from './lrps/spec-flags.ts';
 import { readPemFile } from './routes/https/pem-file.ts';
+import { readFile } from './workloads/spec-flags.ts';
 
 export async function readCa({ io, signal }: Cli, path: string | undefined): Promise<string | undefined> {
   if (path === undefined) return undefined;

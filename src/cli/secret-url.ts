@@ -1,8 +1,8 @@
 /** Reads a URL that may hold a password: from the command line, a file, standard input or a hidden prompt. */
 import { SkepError } from '../base/core/errors.ts';
 import type { Cli } from './cli.ts';
-import { readFile } from './lrps/spec-flags.ts';
 import { mayAsk, readPassword } from './prompt.ts';
+import { readFile } from './workloads/spec-flags.ts';
 
 /** @param oneHint what to do about a second URL */
 export async function readSecretUrl(

@@ -49,7 +49,7 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'run',
     summary: 'run an image as a service',
     group: lrps,
-    load: async () => (await import('./lrps/run.ts')).runCommand,
+    load: async () => (await import('./workloads/run.ts')).runCommand,
   },
   {
     name: 'ps',
@@ -57,14 +57,14 @@ export const clusterVerbs: readonly Verb[] = [
     summary: "list services, or a service's instances",
     group: lrps,
     reads: true,
-    load: async () => (await import('./lrps/ps.ts')).psCommand,
+    load: async () => (await import('./workloads/ps.ts')).psCommand,
   },
   {
     name: 'services',
     summary: 'list service DNS names, addresses and ports',
     group: lrps,
     reads: true,
-    load: async () => (await import('./lrps/services.ts')).servicesCommand,
+    load: async () => (await import('./workloads/services.ts')).servicesCommand,
   },
   {
     name: 'route',
@@ -85,19 +85,19 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'scale',
     summary: 'set the number of instances of a service',
     group: lrps,
-    load: async () => (await import('./lrps/scale.ts')).scaleCommand,
+    load: async () => (await import('./workloads/scale.ts')).scaleCommand,
   },
   {
     name: 'stop',
     summary: 'stop services or a single instance',
     group: lrps,
-    load: async () => (await import('./lrps/stop.ts')).stopCommand,
+    load: async () => (await import('./workloads/stop.ts')).stopCommand,
   },
   {
     name: 'start',
     summary: 'start stopped services',
     group: lrps,
-    load: async () => (await import('./lrps/start.ts')).startCommand,
+    load: async () => (await import('./workloads/start.ts')).startCommand,
   },
   {
     name: 'restart',
@@ -136,7 +136,7 @@ export const clusterVerbs: readonly Verb[] = [
     aliases: ['remove', 'delete'],
     summary: 'remove services',
     group: lrps,
-    load: async () => (await import('./lrps/rm.ts')).rmCommand,
+    load: async () => (await import('./workloads/rm.ts')).rmCommand,
   },
   {
     name: 'secret',
@@ -361,7 +361,7 @@ export const clusterVerbs: readonly Verb[] = [
     group: cluster,
     commands: ['add', 'ls', 'test', 'rm'],
     reads: ['ls'],
-    load: async () => (await import('./sinks/command.ts')).sinkCommand,
+    load: async () => (await import('./log-sinks/command.ts')).sinkCommand,
   },
   {
     name: 'events',

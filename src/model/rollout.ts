@@ -233,3 +233,7 @@ export function endRollout(
   const ended = { at: now, done, skipped, of, ...(problem === undefined ? {} : { problem }) };
   return { ...rollout, turns: [], ended };
 }
+
+/** The rollout, unless it has ended. */
+export const openRollout = (rollout: Rollout | undefined): Rollout | undefined =>
+  rollout?.ended === undefined ? rollout : undefined;

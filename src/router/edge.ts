@@ -1,7 +1,7 @@
 /** What takes clients on an edge host, as the cell sees it. */
 
+import type { OpenRequests } from '../api/networking/connection-shapes.ts';
 import type { EdgeGap, EdgeList, EdgeTraffic } from '../api/routes/edge-shapes.ts';
-import type { OpenRequests } from '../api/services/connection-shapes.ts';
 import type { RouteCount } from './routes/core/haproxy-counts.ts';
 
 /** The firewall of the host, if Skep keeps rules there. */

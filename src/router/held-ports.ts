@@ -3,7 +3,7 @@
  * listens there. So Skep first holds the port itself: this fails when somebody has it, and keeps others off it later.
  * Whoever holds it also serves programs of the host that connect to localhost, which the rules cannot do.
  */
-import type { ListenersAnswer, WantedPort } from '../api/services/listener-shapes.ts';
+import type { ListenersAnswer, WantedPort } from '../api/networking/listener-shapes.ts';
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { recordingLog } from '../../test/kit/recording-log.ts';
 import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts';
-import type { ServicesMessage } from '../api/services/service-list.ts';
+import type { ServicesMessage } from '../api/networking/service-list.ts';
 import { silentLog } from '../base/log.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import { keepServiceList, type ListMemory, type ServiceList } from './list.ts';

@@ -2,7 +2,7 @@
  * Keeps the newest list of services that any server has sent. It is also on disk, so that an agent that starts without
  * a server continues with it.
  */
-import type { ServicesMessage } from '../api/services/service-list.ts';
+import type { ServicesMessage } from '../api/networking/service-list.ts';
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';

@@ -1,5 +1,5 @@
 /** What the router needs from whoever looks after the names of services on this host. */
-import type { ListedService } from '../api/services/service-list.ts';
+import type { ListedService } from '../api/networking/service-list.ts';
 import type { HostProblem } from '../model/host-problem.ts';
 import type { Asker } from './core/name-views.ts';
 

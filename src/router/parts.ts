@@ -4,7 +4,7 @@ import type { CellId } from '../model/ids.ts';
 import type { EngineNetwork, LocalContainer, Newcomer } from './ports.ts';
 
 /** Where a new container goes. */
-export interface Spot {
+export interface NetworkEndpoint {
   readonly network: EngineNetwork;
   /** No other container has it, and none gets it before the router no longer holds this one. */
   readonly address: string;
@@ -20,7 +20,11 @@ export interface Places {
    */
   readonly networks: readonly EngineNetwork[] | undefined;
   /** Makes the network of the application if there is none. Throws when the engine does not answer. */
-  choose(newcomer: Newcomer, range: string, options: { readonly signal: AbortSignal }): Promise<Spot>;
+  choose(
+    newcomer: Newcomer,
+    range: string,
+    options: { readonly signal: AbortSignal },
+  ): Promise<NetworkEndpoint>;
   /** Receives all containers of the cell. Networks that stay empty are removed. */
   holds(containers: readonly LocalContainer[]): void;
   /** Calls back each time `networks` changes. */

@@ -18,7 +18,7 @@ import {
   type Room,
   settle,
 } from './core/places.ts';
-import type { Places, Spot } from './parts.ts';
+import type { NetworkEndpoint, Places } from './parts.ts';
 import type { EngineNetworks, LocalContainer, Newcomer } from './ports.ts';
 
 export interface PlacesOptions {
@@ -92,7 +92,7 @@ class EnginePlaces implements RunningPlaces {
     newcomer: Newcomer,
     range: string,
     { signal }: { readonly signal: AbortSignal },
-  ): Promise<Spot> {
+  ): Promise<NetworkEndpoint> {
     // Somebody may have removed a network that is empty, so the engine is asked about it first.
     const spot = this.#enter(newcomer, range, isInUse);
     if (spot !== undefined) return spot;
@@ -102,7 +102,7 @@ class EnginePlaces implements RunningPlaces {
     });
   }
 
-  #enter(newcomer: Newcomer, range: string, isGood: (room: Room) => boolean): Spot | undefined {
+  #enter(newcomer: Newcomer, range: string, isGood: (room: Room) => boolean): NetworkEndpoint | undefined {
     const { instanceGuid, application, compartment = application } = newcomer;
     for (const room of this.#rooms) {
       if (room.network.application !== compartment || !isInRange(room, range) || !isGood(room)) continue;
@@ -116,7 +116,7 @@ class EnginePlaces implements RunningPlaces {
   }
 
   /** Another newcomer may have had the same request, so there may be room already. */
-  async #makeRoom(newcomer: Newcomer, range: string, signal: AbortSignal): Promise<Spot> {
+  async #makeRoom(newcomer: Newcomer, range: string, signal: AbortSignal): Promise<NetworkEndpoint> {
     const refused: AppNetwork[] = [];
     for (;;) {
       signal.throwIfAborted();

@@ -2,9 +2,9 @@
  * What the router is for a cell, and what it needs from the container engine. The router gives the services of the
  * cluster their names and addresses on this host: it writes the rules of the kernel, and looks after the name servers.
  */
-import type { ConnectionsAnswer } from '../api/services/connection-shapes.ts';
-import type { ListenersAnswer, WantedPort } from '../api/services/listener-shapes.ts';
-import type { Routing, ServicesMessage } from '../api/services/service-list.ts';
+import type { ConnectionsAnswer } from '../api/networking/connection-shapes.ts';
+import type { ListenersAnswer, WantedPort } from '../api/networking/listener-shapes.ts';
+import type { Routing, ServicesMessage } from '../api/networking/service-list.ts';
 import type { HostProblem } from '../model/host-problem.ts';
 import type { EgressRule, Protocol } from '../model/service.ts';
 import type { Resolver } from './core/names.ts';

@@ -2,8 +2,8 @@
  * The published ports of all services on this host. Skep holds each one before the rules lead connections to it: see
  * held-ports.ts.
  */
-import type { ListenersAnswer, WantedPort } from '../api/services/listener-shapes.ts';
-import type { ListedService } from '../api/services/service-list.ts';
+import type { ListenersAnswer, WantedPort } from '../api/networking/listener-shapes.ts';
+import type { ListedService } from '../api/networking/service-list.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';

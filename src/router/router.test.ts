@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { FakeKernel, freeHolder } from '../../test/kit/services/fake-kernel.ts';
+import { FakeKernel, freeHolder } from '../../test/kit/networking/fake-kernel.ts';
 import {
   listedCells,
   listedInstance,
   listedService,
   localContainer,
   RouterWorld,
-} from '../../test/kit/services/router-world.ts';
+} from '../../test/kit/networking/router-world.ts';
 import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts';
 import { seededRng } from '../base/core/rng.ts';
 import { silentLog } from '../base/log.ts';

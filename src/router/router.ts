@@ -3,9 +3,9 @@
  * rules and DNS records, then reports the applied revision to the servers.
  */
 
-import type { ConnectionsAnswer } from '../api/services/connection-shapes.ts';
-import type { ListenersAnswer, WantedPort } from '../api/services/listener-shapes.ts';
-import type { Routing, ServicesMessage } from '../api/services/service-list.ts';
+import type { ConnectionsAnswer } from '../api/networking/connection-shapes.ts';
+import type { ListenersAnswer, WantedPort } from '../api/networking/listener-shapes.ts';
+import type { Routing, ServicesMessage } from '../api/networking/service-list.ts';
 import { type Clock, withDeadline } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
@@ -23,7 +23,7 @@ import { asHostContainer } from './host-container.ts';
 import type { Kernel } from './kernel-port.ts';
 import type { ServiceList } from './list.ts';
 import type { Names } from './names.ts';
-import type { Neighbours, Places, ProxyState, Spot } from './parts.ts';
+import type { Neighbours, NetworkEndpoint, Places, ProxyState } from './parts.ts';
 import type { Finishing, LocalContainer, Newcomer, Place, Router } from './ports.ts';
 import { type PublishedPorts, watchPublishedPorts } from './published-ports.ts';
 import { RuleKeeper } from './rule-keeper.ts';
@@ -62,7 +62,7 @@ const reasonMaxChars = 256;
 /** An address assigned to a container that is about to be created. */
 interface Reservation {
   readonly newcomer: Newcomer;
-  readonly spot: Spot;
+  readonly spot: NetworkEndpoint;
   /** Undefined until its rules are applied. */
   placedAt: number | undefined;
 }

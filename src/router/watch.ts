@@ -3,7 +3,7 @@
  * rules there answer, past any firewall, also while no process of Skep runs.
  */
 import { connect } from 'node:net';
-import { neighboursOf } from '../api/services/neighbours.ts';
+import { neighboursOf } from '../api/networking/neighbours.ts';
 import type { Clock, Timer } from '../base/clock.ts';
 import { isShortage } from '../base/core/errno.ts';
 import type { CellId } from '../model/ids.ts';

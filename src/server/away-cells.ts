@@ -1,53 +1,14 @@
 /** Cells that are away: which they are, why, and how far their records can be trusted. */
 
 import type { AwayCell } from '../api/cells/cell-shapes.ts';
-import { type FoundProblem, problemLines, withFewLines } from '../api/status/problem.ts';
-import type { Status } from '../api/status/status-shapes.ts';
+import { SkepError } from '../base/core/errors.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
-import type { CellId, Millis, ProcessGuid } from '../model/ids.ts';
+import type { CellId, Millis } from '../model/ids.ts';
 import { hasTimeToReturn, isAwaited, lostCellsOf } from '../model/roster.ts';
 import { holdsWork } from '../store/core/claims.ts';
-import { straysOf } from '../store/core/restore-plan.ts';
+import { memberOf, zoneOf } from '../store/core/lookups.ts';
 import type { ClusterState } from '../store/core/state.ts';
-import { mirrorNotes } from './failover/problems.ts';
-import { notesOf } from './status/core/notes.ts';
-import { memberOf, zoneOf } from './views/instances.ts';
-import { imageDataNotes } from './volumes/image-data.ts';
-import { oldCopyNotes } from './volumes/problems.ts';
-
-// The part of `skep status` that asks nobody to act: cells that are off on purpose, and what a restore left behind.
-
-const straysMax = 1_000;
-
-export function statusNotes(
-  state: ClusterState,
-  away: readonly AwayCell[],
-  now: Millis,
-  notices: readonly FoundProblem[],
-  first: readonly string[],
-): Pick<Status, 'notes' | 'strays'> {
-  const strays = straysOf(state, now).map((stray) =>
-    state.cells.has(stray.cellId) ? stray : { ...stray, isAway: true },
-  );
-  const notes = notesOf({
-    drainedOff: away.flatMap(({ cellId, drained }) =>
-      drained === undefined ? [] : [{ cellId, ...drained }],
-    ),
-    restoredAt: state.restored?.value.at,
-    // Nobody knows whether those on absent cells run.
-    strays: strays
-      .filter(({ cellId }) => state.cells.has(cellId))
-      .map(({ guid, index }) => ({ guid, index, isWanted: state.desired.has(guid as ProcessGuid) })),
-  });
-  notes.unshift(...first);
-  notes.push(...mirrorNotes(state), ...oldCopyNotes(state), ...imageDataNotes(state));
-  const lists = Map.groupBy(notices, ({ code }) =>
-    code.startsWith('certificate.') ? 'cert ls' : 'image watched',
-  );
-  for (const [list, some] of lists)
-    notes.push(...problemLines(withFewLines(some, 5, (count) => `${count} more: skep ${list}`)));
-  return { notes, ...(strays.length === 0 ? {} : { strays: strays.slice(0, straysMax) }) };
-}
+import type { ApiContext } from './context.ts';
 
 /** Sorted by name: lost cells, and cells that were drained and are off. */
 export function awayCells(state: ClusterState): AwayCell[] {
@@ -98,4 +59,21 @@ export function unheardRunning(state: ClusterState): number {
     }
   }
   return count;
+}
+
+/** Stops waiting for a host as soon as it is marked as down. */
+export async function whileHostIsUp<T>(
+  { replica }: ApiContext,
+  host: CellId,
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const down = new AbortController();
+  const check = (): void => {
+    if (!replica.state.cells.has(host)) down.abort(new SkepError('Unavailable', `host ${host} is down`));
+  };
+
+  const unsubscribe = replica.subscribe(check);
+  check();
+  return await work(AbortSignal.any([signal, down.signal])).finally(unsubscribe);
 }

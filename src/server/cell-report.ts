@@ -15,8 +15,8 @@ import type { Key } from '../store/core/keys.ts';
 import type { Versioned } from '../store/core/versioned.ts';
 import type { Replica } from '../store/replica.ts';
 import type { Asking } from './ask-cell.ts';
-import type { CommitQueue } from './dispatcher/cell-commits.ts';
-import type { CellEvents, CellLine } from './dispatcher/cell-events.ts';
+import type { CommitQueue } from './cell-commits.ts';
+import type { CellEvents, CellLine } from './cell-events.ts';
 import type { Vault } from './vault.ts';
 
 /** What the handlers of one cell's requests need. */

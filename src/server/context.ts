@@ -4,8 +4,8 @@ import type { z } from 'zod';
 import type { Caller } from '../api/access.ts';
 import type { StreamRequest } from '../api/cells/cell-protocol.ts';
 import type { RouteName, RouteOutput, routes } from '../api/endpoints.ts';
+import type { SinkReport } from '../api/log-sinks/sink-protocol.ts';
 import type { DnsProvider } from '../api/routes/dns-provider.ts';
-import type { SinkReport } from '../api/sinks/sink-protocol.ts';
 import type { Doctor } from '../api/status/doctor-shapes.ts';
 import type { PlacementScores } from '../api/status/placement-scores.ts';
 import type { Plan, PlanRequest, Survives } from '../api/status/plan-shapes.ts';
@@ -31,7 +31,7 @@ import type { ClusterState } from '../store/core/state.ts';
 import type { AskingStatuses, EtcdMetrics, MemberStatus, Members } from '../store/members.ts';
 import type { Replica } from '../store/replica.ts';
 import type { AlertSender } from './alerts/channels/sender.ts';
-import type { Git } from './follow/git.ts';
+import type { Git } from './gitops/git.ts';
 import type { ImageLookup } from './images/lookup.ts';
 import type { LiveMetrics } from './live-metrics.ts';
 import type { MeshReports } from './mesh/reports.ts';
@@ -313,4 +313,17 @@ export interface PeerLinks {
     peers: readonly string[],
     signal: AbortSignal,
   ): Promise<string[] | undefined>;
+}
+
+/** Throws `Unavailable` on a server without a planner, and the errors of the planner. */
+export async function planOf(
+  { planner, clock, server }: ApiContext,
+  state: ClusterState,
+  question: Question,
+  { signal }: Pick<Call, 'signal'>,
+): Promise<Plan> {
+  if (planner !== undefined) return planner.plan(state, question, clock, signal);
+  throw new SkepError('Unavailable', `planning is not available on server ${server}`, {
+    hint: 'try another server with --server HOST:PORT',
+  });
 }

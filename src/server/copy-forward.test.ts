@@ -9,7 +9,7 @@ import {
   clusterRecords,
 } from '../../test/kit/builders.ts';
 import { streamRights } from '../api/access.ts';
-import { withoutExecArguments } from '../api/lrps/hidden-values.ts';
+import { withoutExecArguments } from '../api/workloads/hidden-values.ts';
 import type { StreamOptions } from '../client/urls.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
 import { cellWords, wordsOf } from '../model/capabilities.ts';

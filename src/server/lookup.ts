@@ -1,12 +1,15 @@
 /** The errors for unknown names. They suggest the name that was probably meant. */
 
-import { isAsleep } from '../api/lrps/autoscale-text.ts';
+import { isAsleep } from '../api/workloads/autoscale-text.ts';
 import { type ErrorCode, SkepError } from '../base/core/errors.ts';
 import { didYouMean } from '../base/core/words.ts';
 import { lrpNameOf } from '../model/application-names.ts';
+import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { indexesText, isWanted } from '../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../model/ids.ts';
+import type { StoredRecord } from '../store/bbs.ts';
 import type { ClusterState } from '../store/core/state.ts';
+import { decodeRecord } from './write.ts';
 
 /** `shop_proxy` may be a service of a Compose file that runs as a sidecar. */
 export function sidecarService(
@@ -74,5 +77,27 @@ export function noSuchInstance(state: ClusterState, guid: ProcessGuid, index: nu
   return new SkepError('ResourceNotFound', `service "${guid}" has no instance ${index}: ${range}`, {
     field: 'index',
     hint: `list its instances with 'skep ps ${guid}'`,
+  });
+}
+
+/** Throws `ResourceNotFound` when there is no such LRP, or when it is being removed. */
+export function livingLrp(
+  state: ClusterState,
+  guid: ProcessGuid,
+  record: StoredRecord | undefined,
+): DesiredLrp {
+  return refuseRemoved(state, guid, decodeRecord('desired', record));
+}
+
+/** The same for an LRP that was read already. */
+export function refuseRemoved(
+  state: ClusterState,
+  guid: ProcessGuid,
+  desired: DesiredLrp | undefined,
+): DesiredLrp {
+  if (desired === undefined) throw noSuchLrp(state, guid);
+  if (desired.removedAt === undefined) return desired;
+  throw new SkepError('ResourceNotFound', `service "${guid}" is being removed`, {
+    hint: 'you can create it again once its instances have stopped',
   });
 }

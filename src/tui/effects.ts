@@ -10,7 +10,7 @@ import { closeConsole } from '../client/console-sessions.ts';
 import type { ClusterConnection } from './connection.ts';
 import type { AppMessage, PageKey, ShellEffect } from './core/app/app-model.ts';
 import type { Effect } from './core/page.ts';
-import { findThings } from './find-things.ts';
+import { findResources } from './find-resources.ts';
 import type { Forwards } from './forwards.ts';
 import type { Terminal } from './terminal.ts';
 
@@ -43,7 +43,7 @@ export function runPageEffect(options: EffectsOptions, { page, effect }: PageEff
       return;
     case 'find':
       return answer(options, page, effect.id, () =>
-        findThings(options.connection.client, effect, options.signal),
+        findResources(options.connection.client, effect, options.signal),
       );
     case 'wait':
       answer(options, page, effect.id, () => pause(options.clock, effect.ms, options.signal));

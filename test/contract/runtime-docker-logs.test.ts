@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { hiderOf } from '../../src/agent/core/hide-secrets.ts';
 import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
 import { CellLogs } from '../../src/agent/logs/cell-logs.ts';
 import type { ContainerSpec } from '../../src/agent/runtime.ts';
-import { hiderOf } from '../../src/agent/secrets/core/hide-secrets.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { buildContainerSpec } from '../kit/cells/container-spec.ts';
 import {

@@ -9,7 +9,7 @@ import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { ownEngine } from '../kit/cells/own-engine.ts';
 import { run, testImage } from '../kit/e2e-cluster.ts';
-import { noNamespaces } from '../kit/services/namespaces.ts';
+import { noNamespaces } from '../kit/networking/namespaces.ts';
 import { because } from '../kit/skips.ts';
 import { eventually } from '../kit/wait.ts';
 

@@ -1,9 +1,9 @@
 /** An LRP behind a real HAProxy sleeps, wakes and follows the load, on one host. */
 import { afterAll, expect, test } from 'vitest';
 import type { ProcessGuid } from '../../src/model/ids.ts';
+import { type NetworkHosts, networkHosts } from '../kit/networking/network-hosts.ts';
+import { webServer } from '../kit/networking/web-lrps.ts';
 import { whyNoHosts } from '../kit/rig.ts';
-import { type NetworkHosts, networkHosts } from '../kit/services/network-hosts.ts';
-import { webServer } from '../kit/services/web-lrps.ts';
 import { because } from '../kit/skips.ts';
 import { eventually } from '../kit/wait.ts';
 

@@ -1,7 +1,7 @@
 /** What admins do to a host behind Skep's back, with real Docker. Each test goes on where the one before has ended. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type NetworkHosts, networkHosts } from '../kit/networking/network-hosts.ts';
 import { whyNoHosts } from '../kit/rig.ts';
-import { type NetworkHosts, networkHosts } from '../kit/services/network-hosts.ts';
 import { because } from '../kit/skips.ts';
 import { eventually } from '../kit/wait.ts';
 

@@ -33,7 +33,7 @@ test.each([
   );
 });
 
-const selected = ({ model }: TuiApp) => topOf(model).page.thing?.name;
+const selected = ({ model }: TuiApp) => topOf(model).page.resource?.name;
 
 describe('the tree', () => {
   test('keeps rows below their application when it is filtered, sorted and folded', async () => {

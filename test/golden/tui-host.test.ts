@@ -87,7 +87,7 @@ test.each([
 test('Tab and the mouse reach the instances and processes', () => {
   const app = openPage();
   app.press('tab');
-  expect(app.model.stack.at(-1)?.page.thing?.kind).toBe('instance');
+  expect(app.model.stack.at(-1)?.page.resource?.kind).toBe('instance');
   clickOn(app, 'processes');
   expect(screen(app)).toMatch(/> +python3 .* 312 +1.9G +worker\/0/);
   clickOn(app, 'MEM');
@@ -118,7 +118,7 @@ test.each([
   clickOn(app, row);
   app.press('enter');
   expect(screen(app)).toContain(command);
-  expect(app.model.stack.at(-1)?.page.thing).toMatchObject({ kind: 'host', name: 'host-b' });
+  expect(app.model.stack.at(-1)?.page.resource).toMatchObject({ kind: 'host', name: 'host-b' });
 });
 
 test('the actions menu distinguishes the name of a row from the name of its host', () => {

@@ -3,9 +3,9 @@ import { cpSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { foundCluster, type HostCluster, type HostClusterOptions, startHost } from './host-cluster.ts';
+import { hastyEtcd } from './networking/network-hosts.ts';
 import { skepProgram } from './program.ts';
 import { type Rig, rigOf } from './rig.ts';
-import { hastyEtcd } from './services/network-hosts.ts';
 import { eventually } from './wait.ts';
 
 const checkout = fileURLToPath(new URL('../../', import.meta.url)).replace(/\/$/, '');

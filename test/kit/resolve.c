@@ -1,4 +1,4 @@
-/* Asks the C library for the IPv4 address of each name. test/e2e/services/services.test.ts builds it with musl, whose resolver
+/* Asks the C library for the IPv4 address of each name. test/e2e/networking/services.test.ts builds it with musl, whose resolver
  * differs from that of glibc. */
 #include <arpa/inet.h>
 #include <netdb.h>

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type NetworkHosts, networkHosts } from '../kit/services/network-hosts.ts';
+import { type NetworkHosts, networkHosts } from '../kit/networking/network-hosts.ts';
 import { type Facts, formatFacts, parseFacts } from './cases.ts';
 import type { UnderSkep } from './under-skep.ts';
 

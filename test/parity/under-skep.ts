@@ -1,5 +1,5 @@
 /** Runs cases with `skep up`, on a cluster of two hosts with the default settings. */
-import { networkHosts } from '../kit/services/network-hosts.ts';
+import { networkHosts } from '../kit/networking/network-hosts.ts';
 import { type Facts, install } from './cases.ts';
 import { watch } from './watch.ts';
 

@@ -42,7 +42,7 @@ function loadedWith(first: readonly string[]): string[] {
 
 test('all that `skep ps` needs is one part', () => {
   const needed = [
-    'src/cli/lrps/ps.ts',
+    'src/cli/workloads/ps.ts',
     'src/client/client.ts',
     'src/cli/access-verbs.ts',
     'src/cli/verbs.ts',
@@ -52,7 +52,7 @@ test('all that `skep ps` needs is one part', () => {
 });
 
 test('a command on the local socket loads no schemas, no TLS, no WebSockets and nothing of the agent', () => {
-  const loaded = loadedWith(['skep.mjs', partOf('src/cli/lrps/ps.ts'), partOf('src/client/client.ts')]);
+  const loaded = loadedWith(['skep.mjs', partOf('src/cli/workloads/ps.ts'), partOf('src/client/client.ts')]);
   expect(loaded.filter((source) => source.endsWith('src/cli/cli.ts'))).toHaveLength(1);
   expect(loaded.filter((source) => source.includes('node_modules/commander/')).length).toBeGreaterThan(0);
   const packages = loaded.filter((source) => source.includes('node_modules/'));
@@ -81,7 +81,7 @@ test('a cell loads the code that sends only for a sink', () => {
   const ofSinks = (source: string): string[] =>
     loadedWith([partOf(source)]).flatMap((each) => /src\/agent\/sinks\/(.*)/.exec(each)?.[1] ?? []);
   expect(ofSinks('src/daemon/cell.ts')).toEqual(['follow.ts']);
-  expect(ofSinks('src/agent/sinks/run.ts')).toContain('syslog.ts');
+  expect(ofSinks('src/agent/log-sinks/run.ts')).toContain('syslog.ts');
 });
 
 test('it has Node run none of its heavier modules, which an ES import of node:http alone would', () => {

@@ -9,7 +9,7 @@ import { isTest, root, sources, withoutComments } from './sources.ts';
 /** File → the calls that it may make, and why a power cut does no harm there. */
 const exceptions: Readonly<Record<string, readonly [calls: string, reason: string]>> = {
   'src/server/routes/acme/lego.ts': ['writeFile', 'the input of one run of lego'],
-  'src/server/follow/git/session.ts': ['writeFile', 'the input of one run of git'],
+  'src/server/gitops/git/session.ts': ['writeFile', 'the input of one run of git'],
   'src/base/durable.ts': ['open rename writeFile', 'the one way'],
   'src/agent/copy/spool.ts': ['open', 'a temporary file without a name'],
   'src/cli/copy/unpack.ts': ['open rename writeFile', 'a copy, as cp makes one; the original stays'],

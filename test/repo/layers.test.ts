@@ -2,10 +2,12 @@
  * What may import what. The compiler keeps the rings apart (tsconfig.*.json); this keeps the columns apart,
  * the cores free of packages, and every package in the one folder that owns it. CONTRIBUTING.md has the map.
  */
+
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { expect, test } from 'vitest';
 import { imports, isCore, isTest, root, type Source, sources } from './sources.ts';
+import { contextFiles, exceptions, tiers } from './tiers.ts';
 
 /** Column → the columns it may import besides itself. */
 const allowed: Readonly<Record<string, readonly string[]>> = {
@@ -196,8 +198,8 @@ test.each([
   ['src/api/endpoints.ts', "import { x } from '../server/write.ts';"],
   ['src/client/feeds.ts', "import { x } from '../server/write.ts';"],
   ['src/tui/app.ts', "import { x } from '../store/bbs.ts';"],
-  ['src/cli/lrps/ps.ts', "const x = await import('../../server/write.ts');"],
-  ['src/cli/lrps/ps.ts', "import { x } from '../run/agent.ts';"],
+  ['src/cli/workloads/ps.ts', "const x = await import('../../server/write.ts');"],
+  ['src/cli/workloads/ps.ts', "import { x } from '../run/agent.ts';"],
   ['src/scheduler/core/auction.ts', "import {\n  a,\n  b,\n} from '../auctioneer.ts';"],
   ['src/scheduler/core/auction.ts', "import { readFile } from 'node:fs';"],
   ['src/scheduler/core/auction.ts', "import { pino } from 'pino';"],
@@ -224,4 +226,41 @@ test.each([
   ['src/server/write.ts', "// import { x } from '../agent/cell.ts';"],
 ])('allows %s: %s', (path, text) => {
   expect(offences([{ path, text }])).toEqual([]);
+});
+
+const topicsOf = (component: string): string[] =>
+  Object.values(tiers[component] ?? {}).flatMap((tier) => tier.split(' '));
+
+function topicOf(path: string): string {
+  const name = path.split('/')[2] ?? '';
+  return name.endsWith('.ts') && !topicsOf(column(path)).includes(name) ? '.' : name;
+}
+
+function upwardImports({ path, text }: Source): string[] {
+  const component = column(path);
+  const rankOf = (file: string): number => topicsOf(component).indexOf(topicOf(file));
+  const checked = contextFiles.includes(path) ? text.replace(/^import type [^;]*;/gm, '') : text;
+
+  const targets = imports(checked).flatMap((spec) =>
+    spec.startsWith('.') ? posix.join(posix.dirname(path), spec) : [],
+  );
+  return [...new Set(targets)]
+    .filter((to) => column(to) === component && rankOf(to) > rankOf(path))
+    .map((to) => `${posix.relative('src', path)} -> ${posix.relative(`src/${component}`, to)}`);
+}
+
+test.each(Object.keys(tiers))(
+  'every topic of the %s is in a tier, as the architecture page shows',
+  (component) => {
+    const found = new Set(shipped.flatMap(({ path }) => (column(path) === component ? topicOf(path) : [])));
+    expect([...found].sort()).toEqual(topicsOf(component).sort());
+
+    const page = readFileSync(`${root}docs/internals/architecture.md`, 'utf8');
+    for (const topics of Object.values(tiers[component] ?? {})) expect(page).toContain(`\`${topics}\``);
+  },
+);
+
+test('imports between topics point down, apart from at most 15 named exceptions', () => {
+  expect(shipped.flatMap(upwardImports).sort()).toEqual(exceptions.toSorted());
+  expect(exceptions.length).toBeLessThanOrEqual(15);
 });

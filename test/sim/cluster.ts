@@ -10,7 +10,7 @@ import { wordsOf } from '../../src/model/capabilities.ts';
 import type { CellPresence } from '../../src/model/cell.ts';
 import type { Move } from '../../src/model/recovery.ts';
 import type { Resources } from '../../src/model/resources.ts';
-import type { Git } from '../../src/server/follow/git.ts';
+import type { Git } from '../../src/server/gitops/git.ts';
 import { encode } from '../../src/store/core/codec.ts';
 import { serverKey } from '../../src/store/core/keys.ts';
 import { MemoryStore } from '../kit/store/memory/memory-store.ts';

@@ -11,7 +11,7 @@ import { watchMajority } from '../../src/server/alerts/majority.ts';
 import type { ApiContext } from '../../src/server/context.ts';
 import { createContext } from '../../src/server/create-context.ts';
 import { createDispatcher } from '../../src/server/dispatcher/dispatcher.ts';
-import type { Git } from '../../src/server/follow/git.ts';
+import type { Git } from '../../src/server/gitops/git.ts';
 import { leaderLoops } from '../../src/server/leader-loops.ts';
 import { LiveMetrics } from '../../src/server/live-metrics.ts';
 import type { Fence } from '../../src/store/bbs.ts';

@@ -1,6 +1,6 @@
 /** A repository with one commit, for the application `site`. */
 import type { Clock } from '../../src/base/clock.ts';
-import type { Git } from '../../src/server/follow/git.ts';
+import type { Git } from '../../src/server/gitops/git.ts';
 import { FakeGit } from '../kit/applications/fake-git.ts';
 
 export const siteUrl = 'https://git.test/site';

@@ -6,12 +6,12 @@ import { actionIds, actions, scrolling } from '../../src/tui/core/actions.ts';
 import { type ShellEffect, topOf } from '../../src/tui/core/app/app-model.ts';
 import { offersOf } from '../../src/tui/core/app/offers.ts';
 import { keymapOf } from '../../src/tui/core/keymap.ts';
-import type { ThingKind } from '../../src/tui/core/things/thing.ts';
+import type { ResourceKind } from '../../src/tui/core/resources/resource.ts';
 import type { TuiApp, TuiAppOptions } from '../kit/tui/tui-app.ts';
 import { clusterNow } from '../kit/tui/tui-cluster.ts';
 import { openShop } from '../kit/tui/tui-shop.ts';
 
-const rows: readonly (readonly [kind: ThingKind | undefined, page: string, text: string])[] = [
+const rows: readonly (readonly [kind: ResourceKind | undefined, page: string, text: string])[] = [
   ['application', '1', 'shop'],
   ['service', '1', '├ web'],
   ['sidecar', '1', '+tools'],
@@ -63,7 +63,7 @@ describe.each(Object.entries(modes))('for %s', (mode, options) => {
     await press(page);
     select(text);
     const [start, before] = [app.model, screen()];
-    expect(topOf(start).page.thing?.kind).toBe(kind);
+    expect(topOf(start).page.resource?.kind).toBe(kind);
     const { row } = offersOf(start, { ...keymapOf().keymap, pages: app.pages });
     const inMenu = Object.keys(row).map((_, at) => ['.', ...Array<string>(at).fill('j'), 'enter']);
     const [silent, changes]: [string[], string[]] = [[], []];

@@ -3,14 +3,14 @@
 import { fileSystemsMax, scanCacheMs } from '../../../src/agent/core/disk-scan.ts';
 import { scanStepMs } from '../../../src/agent/host/disk-scanner.ts';
 import { busiestCount } from '../../../src/agent/host/process-sampler.ts';
+import { lastingMs, saveEveryMs } from '../../../src/agent/log-sinks/feed.ts';
+import { idleMs, textMaxBytes, windowBytes, windowMs } from '../../../src/agent/log-sinks/syslog.ts';
 import { logsMax } from '../../../src/agent/logs/archives.ts';
 import { leastBytes, reserveBytes } from '../../../src/agent/logs/core/retention.ts';
 import { pieceBytes } from '../../../src/agent/logs/line-feed.ts';
 import { searchLimits } from '../../../src/agent/logs/search/serve-search.ts';
 import { budgetOf } from '../../../src/agent/metrics/core/retention.ts';
 import { waitingMax } from '../../../src/agent/metrics/store.ts';
-import { lastingMs, saveEveryMs } from '../../../src/agent/sinks/feed.ts';
-import { idleMs, textMaxBytes, windowBytes, windowMs } from '../../../src/agent/sinks/syslog.ts';
 import { keptMax as crashedMax } from '../../../src/agent/workloads/kept-containers.ts';
 import { searchFromPercent } from '../../../src/api/cells/host-inspection.ts';
 import { statsIntervalMs } from '../../../src/api/cells/stats-shapes.ts';
@@ -23,13 +23,13 @@ import { sendDeadlineMs } from '../../../src/server/alerts/channels/sender.ts';
 import { calmGrowth, firingMax, keptMs } from '../../../src/server/alerts/core/decide.ts';
 import { calmMaxMs, calmMinMs } from '../../../src/server/alerts/core/history.ts';
 import { burstMax, refillMs, reservedForErrors } from '../../../src/server/alerts/core/messages.ts';
-import { defaultAfterMs, patienceMs } from '../../../src/server/alerts/incidents/policy.ts';
 import { warmUpMs } from '../../../src/server/alerts/loop.ts';
 import { lostAfterMs } from '../../../src/server/alerts/majority.ts';
 import { failingAfter, retryAfterMaxMs } from '../../../src/server/alerts/outbox.ts';
+import { defaultAfterMs, patienceMs } from '../../../src/server/incidents/policy.ts';
+import { behindMaxMs } from '../../../src/server/log-sinks/core/problems.ts';
 import { lrpsMax } from '../../../src/server/metrics/lrp-metrics.ts';
-import { behindMaxMs } from '../../../src/server/sinks/core/problems.ts';
-import { busyPercent, largeBytes } from '../../../src/server/story/core/compose.ts';
+import { busyPercent, largeBytes } from '../../../src/server/timeline/core/compose.ts';
 import { count, size, type Topic, time } from './topic.ts';
 
 export const watchingTopics: readonly Topic[] = [

@@ -22,16 +22,16 @@ import { stepLimits } from '../../../src/model/step-tree.ts';
 import { callbackRules } from '../../../src/model/task-callback.ts';
 import { prepareAgainMs } from '../../../src/scheduler/core/updates/leaving.ts';
 import { crashesMax, placelessMs } from '../../../src/server/applications/service-health.ts';
-import { retryMaxMs } from '../../../src/server/follow/core/decide.ts';
-import { failureShownAfterMs } from '../../../src/server/follow/core/problems.ts';
-import { gitLimits } from '../../../src/server/follow/git/session.ts';
-import { lookEveryMs as censusMs } from '../../../src/server/images/census.ts';
-import { firstAnswerMs, patienceMs as pinMs } from '../../../src/server/images/images.ts';
 import {
   overdueMs,
   patienceMs as registryAwayMs,
   rollbackNewsMs,
-} from '../../../src/server/images/watch/view.ts';
+} from '../../../src/server/auto-update/view.ts';
+import { retryMaxMs } from '../../../src/server/gitops/core/decide.ts';
+import { failureShownAfterMs } from '../../../src/server/gitops/core/problems.ts';
+import { gitLimits } from '../../../src/server/gitops/git/session.ts';
+import { lookEveryMs as censusMs } from '../../../src/server/images/census.ts';
+import { firstAnswerMs, patienceMs as pinMs } from '../../../src/server/images/images.ts';
 import { count, size, type Topic, time } from './topic.ts';
 
 export const workTopics: readonly Topic[] = [

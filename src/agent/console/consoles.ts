@@ -6,7 +6,7 @@
 import { type ConsoleInfo, consoleSessionsMax, loginShells } from '../../api/cells/console-shapes.ts';
 import { hostShellIsOff, mayNotEnterHost } from '../../api/cells/host-shell.ts';
 import { controlSchema, unpackFrame } from '../../api/cells/stream-frames.ts';
-import { withoutExecArguments } from '../../api/lrps/hidden-values.ts';
+import { withoutExecArguments } from '../../api/workloads/hidden-values.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type Rng, randomName } from '../../base/core/rng.ts';
@@ -16,7 +16,7 @@ import type { Container } from '../core/container.ts';
 import type { CreateEmulator } from '../emulator.ts';
 import type { OpenHostShell } from '../host.ts';
 import { drain, sendControl, sendData } from '../links/send.ts';
-import type { ConsoleRequest, StreamService } from '../links/streams.ts';
+import type { ConsoleRequest, StreamService } from '../links/stream-service.ts';
 import type { Runtime } from '../runtime.ts';
 import type { Pauses } from '../volumes/pauses.ts';
 import { ConsoleClient } from './client.ts';

@@ -5,7 +5,7 @@ import { withoutQuotedOptions } from '../../model/quoted-options.ts';
 import { shownLine } from '../../model/shown-command.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { EnvVar } from '../../model/workload.ts';
-import { type Hide, hiderOf, spelledIn, type Work } from '../secrets/core/hide-secrets.ts';
+import { type Hide, hiderOf, spelledIn, type Work } from './hide-secrets.ts';
 
 export interface WithOptions extends Pick<ContainerOptions, 'logging'>, Work {
   readonly env: readonly EnvVar[];

@@ -4,8 +4,8 @@ import { asked, atLeast, atMost, type Check, check, type Found } from '../../api
 import { hostProblemText } from '../../api/status/status-text.ts';
 import type { HostProblem } from '../../model/host-problem.ts';
 import { lackedBy, needsText, type Rootless } from '../../model/rootless.ts';
-import { type VolumeDirectoryFacts, volumeDirectoryCheck } from '../volumes/core/volume-doctor.ts';
 import { type Owner, ownerText } from './isolation.ts';
+import { type VolumeDirectoryFacts, volumeDirectoryCheck } from './volume-doctor.ts';
 
 export interface EngineFacts {
   /** Such as `docker 20.10.24`. */

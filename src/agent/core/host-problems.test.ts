@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { problemLines } from '../../api/status/problem.ts';
-import { hostProblems } from '../../server/cells/core/host-problems.ts';
+import { hostProblems } from '../../server/hosts/core/host-problems.ts';
 import { type DiskLook, findHostProblems, type HostLook } from './host-problems.ts';
 
 const disk: DiskLook = {

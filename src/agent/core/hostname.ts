@@ -6,8 +6,8 @@ import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { engineSockets, isWithin } from '../../model/host-mounts.ts';
 import { hostnameSchema } from '../../model/hostname.ts';
 import { allMounts } from '../../model/volume-use.ts';
-import { textHash } from '../volumes/core/text-hash.ts';
 import type { Container } from './container.ts';
+import { textHash } from './text-hash.ts';
 
 /** Tools that use the Docker socket find their own container by its hostname, so that must remain its ID. */
 const mountsEngineSocket = (lrp: DesiredLrp): boolean =>

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { instanceContainer, instanceView } from '../../../test/kit/cells/instance-view.ts';
 import type { AssignedLrp } from '../../api/cells/cell-protocol.ts';
-import { activityText, instanceActivitySchema } from '../../api/lrps/instance-activity.ts';
 import { withSpans } from '../../api/moments.ts';
+import { activityText, instanceActivitySchema } from '../../api/workloads/instance-activity.ts';
 import type { Check } from '../../model/check.ts';
 import type { Container } from './container.ts';
 import { type Health, probeEnded, probeStarted, startHealth } from './health.ts';

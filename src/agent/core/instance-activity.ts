@@ -1,15 +1,16 @@
 /**
  * What this cell is doing with an instance now, for `skep why`. It uses the same data as the next step of the instance.
  */
-import { activityChecksMax, type InstanceActivity } from '../../api/lrps/instance-activity.ts';
+
 import { checkText } from '../../api/status/why-instance.ts';
+import { activityChecksMax, type InstanceActivity } from '../../api/workloads/instance-activity.ts';
 import { plural } from '../../base/core/text.ts';
 import type { Millis } from '../../model/ids.ts';
 import { clipReason } from '../../model/workload.ts';
-import { type PullProgress, pullText } from '../images/core/pull-progress.ts';
 import { exitReason } from './exit-reason.ts';
 import type { Health } from './health.ts';
 import { graceOf, type InstanceView, localRestartAt, whyUnwanted } from './instance-step.ts';
+import { type PullProgress, pullText } from './pull-progress.ts';
 
 /** What the worker of an instance is doing, and since when. */
 export interface WorkerStep {

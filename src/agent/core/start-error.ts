@@ -1,7 +1,7 @@
 /** The error when a container cannot be created or started. It has the cause for programs beside the sentence. */
 import { type ErrorCode, type ErrorDetails, messageOf, SkepError } from '../../base/core/errors.ts';
 import type { KnownCause } from '../../model/crash-cause.ts';
-import type { Hide } from '../secrets/core/hide-secrets.ts';
+import type { Hide } from './hide-secrets.ts';
 
 export class StartError extends SkepError {
   readonly crashCause: KnownCause;

@@ -1,5 +1,5 @@
 /** What Docker Swarm takes of a host that it shares with Skep. */
-import type { ListenersAnswer, WantedPort } from '../../api/services/listener-shapes.ts';
+import type { ListenersAnswer, WantedPort } from '../../api/networking/listener-shapes.ts';
 
 export interface SwarmPort {
   readonly port: number;

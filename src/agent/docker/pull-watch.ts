@@ -1,7 +1,7 @@
 /** Tells when a pull has made no progress for too long. */
 
 import type { Timer } from '../../base/clock.ts';
-import { type PullProgress, pullMeter } from '../images/core/pull-progress.ts';
+import { type PullProgress, pullMeter } from '../core/pull-progress.ts';
 import type { Engine } from './engine.ts';
 
 /** A registry that sends nothing for so long counts as lost. While it sends, a pull has no time limit. */

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { deflateRawSync } from 'node:zlib';
 import { free } from '../../base/buffers.ts';
 import { errnoOf } from '../../base/core/errno.ts';
-import type { Spot } from '../volumes/core/copy-content.ts';
+import type { SamplePosition } from '../volumes/core/copy-content.ts';
 
 /** Linux's O_PATH. It opens neither a device nor a pipe that has taken the place of the file. */
 const onlyPath = 0o10_000_000;
@@ -47,7 +47,10 @@ export async function fileDigest(
 }
 
 /** Which part of the bytes around the spot is left after compression. Undefined: they are gone. */
-export function compressedShare(folder: string, { path, inode, at }: Spot): Promise<number | undefined> {
+export function compressedShare(
+  folder: string,
+  { path, inode, at }: SamplePosition,
+): Promise<number | undefined> {
   return withFile(pathIn(folder, path), { inode }, async (file) => {
     const from = Math.max(0, at - sampleBytes / 2);
     const { buffer, bytesRead } = await readBytes(file, Buffer.alloc(sampleBytes), 0, sampleBytes, from);

@@ -7,8 +7,8 @@ import { errnoOf } from '../../base/core/errno.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { engineSockets, isWithin, timeFiles } from '../../model/host-mounts.ts';
 import type { Owner } from '../core/isolation.ts';
+import { readOnlyPlaces } from '../core/volume-doctor.ts';
 import { programFailure } from '../volumes/core/tar-text.ts';
-import { readOnlyPlaces } from '../volumes/core/volume-doctor.ts';
 import type { HostPaths, ResolvedPath } from '../volumes/host-paths.ts';
 
 interface Settings {

@@ -24,7 +24,7 @@ import {
   unlimitedOf,
 } from '../core/isolation.ts';
 import { isInSwarm } from '../core/swarm.ts';
-import type { VolumeDirectoryFacts } from '../volumes/core/volume-doctor.ts';
+import type { VolumeDirectoryFacts } from '../core/volume-doctor.ts';
 import { findBusybox } from './step-host.ts';
 import { volumeDirectories } from './volume-directories.ts';
 

@@ -2,7 +2,7 @@
 import { free } from '../../base/buffers.ts';
 import { damagedPiece, type ImageWire, packedMaxBytes } from '../../base/image-wire.ts';
 import { bytesOf, type LayerPart, type Piece, piecesOf } from '../../model/image-content.ts';
-import type { PullProgress } from './core/pull-progress.ts';
+import type { PullProgress } from '../core/pull-progress.ts';
 import type { SpooledLayer } from './ports.ts';
 
 interface InflowOptions {

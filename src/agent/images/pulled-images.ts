@@ -2,20 +2,16 @@
  * Remembers which images Skep has brought to this host, and removes old ones when the disk fills. core/old-images.ts
  * decides which.
  */
+
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { fullImageName } from '../../model/image-name.ts';
 import { causeOf } from '../core/start-error.ts';
+import type { StoredImage } from '../core/stored-image.ts';
 import type { Links } from '../links/links.ts';
 import type { Runtime } from '../runtime.ts';
-import {
-  imagesToRemove,
-  isJustPushed,
-  type PulledImage,
-  type StoredImage,
-  unusedImages,
-} from './core/old-images.ts';
+import { imagesToRemove, isJustPushed, type PulledImage, unusedImages } from './core/old-images.ts';
 
 /** The disk is full, so other things must go soon if no server answers. */
 const answerDeadlineMs = 5_000;

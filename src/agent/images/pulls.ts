@@ -6,8 +6,8 @@ import type { Millis } from '../../model/ids.ts';
 import { registryHostOf, repositoryOf } from '../../model/image-name.ts';
 import type { Source } from '../../model/registry.ts';
 import type { PullPolicy } from '../../model/workload.ts';
+import { type PullProgress, pullText } from '../core/pull-progress.ts';
 import type { Links } from '../links/links.ts';
-import { type PullProgress, pullText } from './core/pull-progress.ts';
 import type { PulledImages } from './pulled-images.ts';
 
 export interface Images {

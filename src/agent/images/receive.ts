@@ -13,8 +13,8 @@ import {
   partsFor,
   piecesOf,
 } from '../../model/image-content.ts';
+import type { PullProgress } from '../core/pull-progress.ts';
 import { causeOf } from '../core/start-error.ts';
-import type { PullProgress } from './core/pull-progress.ts';
 import { Inflow } from './inflow.ts';
 import type { BaseImage, ImageEngine, ImageNames, LayerSpool, SpooledLayer } from './ports.ts';
 

@@ -15,9 +15,9 @@ import {
   type StreamRequest,
 } from '../../api/cells/cell-protocol.ts';
 import { type NamedMetrics } from '../../api/cells/metrics-message.ts';
+import type { SinkList, SinkReport } from '../../api/log-sinks/sink-protocol.ts';
+import type { Routing, ServicesMessage } from '../../api/networking/service-list.ts';
 import type { EdgeMessage, TrafficMessage } from '../../api/routes/edge-shapes.ts';
-import type { Routing, ServicesMessage } from '../../api/services/service-list.ts';
-import type { SinkList, SinkReport } from '../../api/sinks/sink-protocol.ts';
 import { type Clock, pause, withDeadline } from '../../base/clock.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
 import { errorCatalogue, messageOf, SkepError } from '../../base/core/errors.ts';

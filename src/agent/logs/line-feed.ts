@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import type { LogLimit } from '../../model/log-limit.ts';
 import { secretMaxBytes } from '../../model/secret-use.ts';
-import type { Hide } from '../secrets/core/hide-secrets.ts';
+import type { Hide } from '../core/hide-secrets.ts';
 import { type EntryRun, type GapReason, gapOf, type LogEntry, type StoredLine } from './core/log-entry.ts';
 import { RateLimit } from './core/rate-limit.ts';
 import { plainRecords, prefixChars } from './plain-records.ts';

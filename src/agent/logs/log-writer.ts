@@ -1,6 +1,6 @@
 /** Stores output that no engine keeps. A disk that cannot follow costs lines, and never slows the process down. */
 import type { Clock } from '../../base/clock.ts';
-import type { Hide } from '../secrets/core/hide-secrets.ts';
+import type { Hide } from '../core/hide-secrets.ts';
 import { gapOf, type LogEntry } from './core/log-entry.ts';
 import { LineFeed } from './line-feed.ts';
 import type { LogArchive } from './log-archive.ts';

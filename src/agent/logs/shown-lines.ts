@@ -2,8 +2,8 @@
 import { type Clock, pause } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Container } from '../core/container.ts';
+import type { Hide } from '../core/hide-secrets.ts';
 import type { LogLine, LogOptions, Runtime } from '../runtime.ts';
-import type { Hide } from '../secrets/core/hide-secrets.ts';
 import { type CellLogs, sourceOf } from './cell-logs.ts';
 import type { LogEntry } from './core/log-entry.ts';
 import { logKey } from './core/stored-log.ts';

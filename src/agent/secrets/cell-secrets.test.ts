@@ -6,8 +6,8 @@ import { cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import type { ImageScript } from '../../../test/kit/cells/fake-container.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrpInput } from '../../model/desired-lrp.ts';
+import { hiderOf, spelledIn } from '../core/hide-secrets.ts';
 import { secretDirectory } from '../host/secret-directory.ts';
-import { hiderOf, spelledIn } from './core/hide-secrets.ts';
 import { HeldSecrets } from './held.ts';
 
 const db = { name: 'db', version: 1 };

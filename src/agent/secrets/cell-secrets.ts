@@ -2,7 +2,7 @@
  * Gets the secrets and files of this cell's containers from the servers. They stay as long as their container, so a
  * crashed instance can restart while no server answers.
  */
-import type { InstanceActivity } from '../../api/lrps/instance-activity.ts';
+import type { InstanceActivity } from '../../api/workloads/instance-activity.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
@@ -18,10 +18,10 @@ import { clipReason } from '../../model/workload.ts';
 import type { Assigned } from '../core/assignments.ts';
 import type { Container, ContainerIdentity, ContainerSpec } from '../core/container.ts';
 import { optionHider, type WithOptions } from '../core/hide-options.ts';
+import { type Hide, spelledIn, type Work } from '../core/hide-secrets.ts';
 import type { InstanceView } from '../core/instance-step.ts';
 import { isDefinite, type Links } from '../links/links.ts';
 import type { Runtime } from '../runtime.ts';
-import { type Hide, spelledIn, type Work } from './core/hide-secrets.ts';
 import type { SecretDirectory } from './directory.ts';
 import { type Fetched, HeldSecrets } from './held.ts';
 

@@ -10,7 +10,7 @@ import type { DirectoryEntry } from '../../base/directory-archive.ts';
 import { fillReferences } from '../../model/references.ts';
 import { type KnownUse, pathOf, secretText } from '../../model/secret-use.ts';
 import type { ContainerSpec } from '../core/container.ts';
-import { type Hidden, type Hide, hiderOf, isPasswordRef, valuesIn, type Work } from './core/hide-secrets.ts';
+import { type Hidden, type Hide, hiderOf, isPasswordRef, valuesIn, type Work } from '../core/hide-secrets.ts';
 import { isPlainSetting, withoutPlainSettings } from './core/plain-settings.ts';
 import type { FileAccess, SecretDirectory } from './directory.ts';
 

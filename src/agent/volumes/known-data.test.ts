@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { cell, other } from '../../../test/kit/cells/cell-requests.ts';
 import { buildVolume, volumeCell } from '../../../test/kit/volumes/volume-play.ts';
 import { dataVolume, volumeWorld } from '../../../test/kit/volumes/volume-world.ts';
-import { foundSets } from '../../server/volumes/found.ts';
+import { foundSets } from '../../server/mounts/found.ts';
 import { presenceKey, volumeKey } from '../../store/core/keys.ts';
 import type { CellContext } from '../cell-context.ts';
 import type { Foreign } from '../foreign.ts';

@@ -16,12 +16,12 @@ import {
   probeEnded,
   probeStarted,
 } from '../core/health.ts';
+import type { Hide } from '../core/hide-secrets.ts';
 import { withFindings } from '../core/start-findings.ts';
 import type { Engine } from '../engine.ts';
 import type { Witness } from '../host.ts';
 import { type Limit, limit } from '../limit.ts';
 import type { Runtime } from '../runtime.ts';
-import type { Hide } from '../secrets/core/hide-secrets.ts';
 import type { Pauses } from '../volumes/pauses.ts';
 import { httpFailure, type ProbeResult, type Prober, tcpFailure } from './prober.ts';
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { parseCheck } from '../../cli/lrps/check-flag.ts';
+import { parseCheck } from '../../cli/workloads/check-flag.ts';
 import { checkSchema } from '../../model/check.ts';
 import { type NetworkCheck, networkProber } from './prober.ts';
 

@@ -5,7 +5,7 @@
 
 import { type AssignedLrp, isSameHostname } from '../../api/cells/cell-protocol.ts';
 import type { LogEnd } from '../../api/cells/log-end.ts';
-import type { InstanceActivity } from '../../api/lrps/instance-activity.ts';
+import type { InstanceActivity } from '../../api/workloads/instance-activity.ts';
 import { type SkepError, unreachable } from '../../base/core/errors.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import type { CellContext } from '../cell-context.ts';

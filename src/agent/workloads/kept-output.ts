@@ -2,10 +2,10 @@
 
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { Socket } from '../../base/socket.ts';
+import type { Hide } from '../core/hide-secrets.ts';
 import { drain, sendControl } from '../links/send.ts';
-import type { LogsRequest } from '../links/streams.ts';
+import type { LogsRequest } from '../links/stream-service.ts';
 import type { LogLine } from '../runtime.ts';
-import type { Hide } from '../secrets/core/hide-secrets.ts';
 
 /** It goes into the record of the task, whose result has at most 51,200 bytes. */
 export const maxChars = 16_000;

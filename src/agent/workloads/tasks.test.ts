@@ -1,7 +1,7 @@
 /** What a cell does with tasks: at most once, whatever happens in between. */
 import { expect, test } from 'vitest';
 import { type CellWorld, cellWorld } from '../../../test/kit/cells/cell-world.ts';
-import { taskFailureText } from '../../api/lrps/crash-text.ts';
+import { taskFailureText } from '../../api/workloads/crash-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { HostProblem } from '../../model/host-problem.ts';
 import type { HostProblemSource } from '../host.ts';

@@ -1,6 +1,6 @@
 /** The command at the end of an alert, which tells what happened when its problem began. */
 import { type ProblemKind, problemKinds } from '../status/problem-codes.ts';
-import { type StoryKind, type StoryQuestion, storyCommand } from '../story/story-command.ts';
+import { type StoryKind, type StoryQuestion, storyCommand } from '../timeline/story-command.ts';
 import type { AlertMessage } from './alert-message.ts';
 
 const kinds: Readonly<Record<string, StoryKind>> = {

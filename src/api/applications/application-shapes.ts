@@ -6,7 +6,7 @@ import { applySchema, applyStepSchema, revisionFactsSchema } from '../../model/a
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 import { secretKindSchema } from '../../model/secret.ts';
 import { failoverVerdictSchema } from '../failover/verdict.ts';
-import { followViewSchema } from '../follow/follow-shapes.ts';
+import { followViewSchema } from '../gitops/follow-shapes.ts';
 import { differenceSchema, planSchema } from '../status/plan-shapes.ts';
 import { dockerVolumeSchema } from './foreign-shapes.ts';
 

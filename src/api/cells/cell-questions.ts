@@ -16,7 +16,7 @@ import { rebootAnswerSchema } from '../hosts/reboot-question.ts';
 import { copiesSchema } from '../images/image-copies.ts';
 import { storedImageSchema } from '../images/image-list-routes.ts';
 import { heldAnswerSchema, imageNewsSchema, registryImageSchema } from '../images/image-shapes.ts';
-import { instanceActivitySchema } from '../lrps/instance-activity.ts';
+import { sinkTestAnswerSchema } from '../log-sinks/sink-protocol.ts';
 import { cellHistorySchema, type HistoryAsk } from '../metrics/history-shapes.ts';
 import {
   followerStatusSchema,
@@ -29,13 +29,13 @@ import {
   connectionsAnswerSchema,
   listeningAnswerSchema,
   openRequestsSchema,
-} from '../services/connection-shapes.ts';
-import { listenersAnswerSchema } from '../services/listener-shapes.ts';
-import { sinkTestAnswerSchema } from '../sinks/sink-protocol.ts';
+} from '../networking/connection-shapes.ts';
+import { listenersAnswerSchema } from '../networking/listener-shapes.ts';
 import { arrivedTriesSchema, tryProblemsSchema } from '../status/port-tries.ts';
 import { copyCheckSchema } from '../volumes/copy-checks.ts';
 import { type KeptAsk, keptOnCellSchema } from '../volumes/kept-data.ts';
 import type { VolumeAsk } from '../volumes/volume-asks.ts';
+import { instanceActivitySchema } from '../workloads/instance-activity.ts';
 import { callbackAnswerSchema } from './callback-shapes.ts';
 import type { StreamRequest } from './cell-protocol.ts';
 import { consoleListSchema } from './console-shapes.ts';

@@ -8,8 +8,8 @@ import {
   frontSchema,
   routeTargetSchema,
 } from '../../model/route.ts';
+import { serviceTraceSchema } from '../networking/service-shapes.ts';
 import { paths } from '../paths.ts';
-import { serviceTraceSchema } from '../services/service-shapes.ts';
 import { routeCertificateViewSchema } from './certificate-view.ts';
 import { edgeGapSchema, trafficShape } from './edge-shapes.ts';
 

@@ -2,7 +2,7 @@
 import { crashCauseSchema, saysOutput } from '../../model/crash-cause.ts';
 import type { ClusterEvent } from '../../model/event.ts';
 import { lastWords } from '../../model/last-words.ts';
-import { crashText } from '../lrps/crash-text.ts';
+import { crashText } from '../workloads/crash-text.ts';
 
 const lastOutput = /; last output: ([^]*)$/;
 

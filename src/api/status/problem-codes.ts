@@ -404,3 +404,6 @@ export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = kinds;
 /** Undefined: a newer release has that code. */
 export const kindOfCode = (code: string): ProblemKind | undefined =>
   Object.hasOwn(kinds, code) ? problemKinds[code as ProblemCode] : undefined;
+
+/** It is no problem. Every channel gets it, because each may wait for the end of a forgotten alert. */
+export const restoredCode = 'store.restored';

@@ -13,15 +13,15 @@ import { isOfMounts } from '../../model/refusal-cause.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { type Roster, type Storm, stormsOf } from '../../model/roster.ts';
 import { shownLine, shownPath } from '../../model/shown-command.ts';
-import { lastCrashText } from '../lrps/crash-text.ts';
+import { atText, sinceText } from '../moments.ts';
+import { lastCrashText } from '../workloads/crash-text.ts';
 import {
   type ActivityAnswer,
   activityText,
   type InstanceActivity,
   isNoteworthy,
-} from '../lrps/instance-activity.ts';
-import { endedSidecarsText } from '../lrps/sidecar-text.ts';
-import { atText, sinceText } from '../moments.ts';
+} from '../workloads/instance-activity.ts';
+import { endedSidecarsText } from '../workloads/sidecar-text.ts';
 
 export interface Explanation {
   readonly summary: string;

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { actualLrpSchema } from '../../model/actual-lrp.ts';
 import { clusterEventSchema } from '../../model/event.ts';
 import { taskSchema } from '../../model/task.ts';
-import { instanceActivitySchema } from '../lrps/instance-activity.ts';
+import { instanceActivitySchema } from '../workloads/instance-activity.ts';
 import { placementScoresSchema } from './placement-scores.ts';
 import { shortfallSchema } from './shortfall.ts';
 

@@ -7,8 +7,8 @@ import type { CellId } from '../../model/ids.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import type { Task } from '../../model/task.ts';
 import { awaitsCallback, callbackProblem } from '../../model/task-callback.ts';
-import { lastCrashText } from '../lrps/crash-text.ts';
 import { atText, sinceText } from '../moments.ts';
+import { lastCrashText } from '../workloads/crash-text.ts';
 import { type Explanation, explainRefusal } from './why-instance.ts';
 
 interface Surroundings {

@@ -12,10 +12,10 @@ import type { Sidecar } from '../../model/sidecar.ts';
 import { definitionOfSidecar, startText } from '../../model/sidecar-definition.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { mountFacts } from '../../model/volume-use.ts';
-import { shownEnv } from '../lrps/hidden-values.ts';
-import { healthcheckText, optionFacts } from '../lrps/option-facts.ts';
-import { changedStepsText, stepsText } from '../lrps/steps-text.ts';
 import type { Difference } from '../status/plan-shapes.ts';
+import { shownEnv } from '../workloads/hidden-values.ts';
+import { healthcheckText, optionFacts } from '../workloads/option-facts.ts';
+import { changedStepsText, stepsText } from '../workloads/steps-text.ts';
 
 /**
  * The definition that this one replaced: the newest before it that did not fail. `definitions` has the newest first.

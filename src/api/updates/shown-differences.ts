@@ -1,8 +1,8 @@
 /** What differs between two definitions, for everybody who may read events. */
 import type { Defined } from '../../model/definition.ts';
 import { hidden } from '../../model/shown-command.ts';
-import { hiddenDifference, withoutValues } from '../lrps/hidden-values.ts';
 import type { Difference } from '../status/plan-shapes.ts';
+import { hiddenDifference, withoutValues } from '../workloads/hidden-values.ts';
 import { differencesOf } from './definition-diff.ts';
 
 /** So many fit an event, and a page. */

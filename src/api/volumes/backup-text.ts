@@ -80,7 +80,7 @@ export function targetWarning(volume: Volume, homeAddress: string | undefined): 
 }
 
 export function backupProblems(volume: Volume, homeAddress: string | undefined): VolumeProblem[] {
-  const command = `skep volume backup ${volumeText(volume)}`;
+  const command = `skep volume backup-config ${volumeText(volume)}`;
   const [failure, warning] = [failureOf(volume), targetWarning(volume, homeAddress)];
   const problems: VolumeProblem[] = [];
   if (failure !== undefined)

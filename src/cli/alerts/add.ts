@@ -7,8 +7,8 @@ import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { collect, inFlags } from '../lrps/spec-flags.ts';
 import { readSecretUrl } from '../secret-url.ts';
+import { collect, inFlags } from '../workloads/spec-flags.ts';
 import { sendTest, type TestResult } from './send-test.ts';
 
 const manual = `

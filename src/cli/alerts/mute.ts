@@ -8,7 +8,7 @@ import { formatDuration } from '../core/format.ts';
 import { parseDurationMs, wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { inFlags } from '../lrps/spec-flags.ts';
+import { inFlags } from '../workloads/spec-flags.ts';
 
 const manual = `
 If a problem is still unresolved when the mute expires, its alert is sent then. Heartbeats

@@ -2,8 +2,8 @@
 
 import type { ApplicationRow, ApplicationServiceView } from '../../api/applications/application-shapes.ts';
 import { verdictLines } from '../../api/failover/verdict.ts';
-import { commitCell, followLines } from '../../api/follow/follow-text.ts';
-import { sidecarCounts } from '../../api/lrps/sidecar-text.ts';
+import { commitCell, followLines } from '../../api/gitops/follow-text.ts';
+import { sidecarCounts } from '../../api/workloads/sidecar-text.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';

@@ -3,7 +3,7 @@
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Reading } from '../../compose/read/reading.ts';
-import { some } from '../../compose/translate/spot.ts';
+import { some } from '../../compose/translate/location.ts';
 import { type ApplicationSpec, withoutDependencyRestarts } from '../../model/application.ts';
 import { heldBackText, withoutDockerDefaults } from '../../model/docker-defaults.ts';
 import type { CellId } from '../../model/ids.ts';

@@ -16,7 +16,7 @@ import { type Translation, translate, withoutStored } from '../../compose/transl
 import type { ApplicationService } from '../../model/application.ts';
 import type { Cli } from '../cli.ts';
 import type { Command } from '../command.ts';
-import { collect } from '../lrps/spec-flags.ts';
+import { collect } from '../workloads/spec-flags.ts';
 import { loadDisk } from './disk.ts';
 import { ifAny } from './find.ts';
 import { chosenServices, type Meant, meantBy, refuseOddName } from './names.ts';

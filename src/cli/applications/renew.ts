@@ -8,9 +8,9 @@ import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { Cli } from '../cli-parts.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { listLrps } from '../lookup.ts';
-import { stopService } from '../lrps/stop.ts';
 import { confirm } from '../prompt.ts';
 import { emptyVolume } from '../volumes/archive.ts';
+import { stopService } from '../workloads/stop.ts';
 import { applicationIfAny } from './find.ts';
 
 interface Renewal {

@@ -1,7 +1,7 @@
 /** `skep history` and `skep rollback` of an application. */
 
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
-import { followLines } from '../../api/follow/follow-text.ts';
+import { followLines } from '../../api/gitops/follow-text.ts';
 import { personOf } from '../../api/status/event-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';

@@ -7,7 +7,7 @@ import { type Cli, printListing, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { inFlags } from '../lrps/spec-flags.ts';
+import { inFlags } from '../workloads/spec-flags.ts';
 
 const manual = `
 Grants apply to every Skep user who is restricted to the application with --app. Every flag

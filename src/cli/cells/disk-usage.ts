@@ -2,7 +2,7 @@
 
 import type { HostDisks } from '../../api/cells/host-inspection.ts';
 import { fileSystemText } from '../../api/cells/host-inspection.ts';
-import type { CellView } from '../../api/lrps/row-shapes.ts';
+import type { CellView } from '../../api/workloads/row-shapes.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { formatBytes } from '../../base/core/text.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';

@@ -6,7 +6,7 @@ import { Command } from '../command.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { collect } from '../lrps/spec-flags.ts';
+import { collect } from '../workloads/spec-flags.ts';
 
 const manual = `
 Use labels to control placement with --constraint node.labels.NAME==VALUE and --spread-by

@@ -2,7 +2,7 @@
 
 import type { DrainView } from '../../api/cells/cell-shapes.ts';
 import type { CellView } from '../../api/endpoints.ts';
-import { offerFacts } from '../../api/lrps/option-facts.ts';
+import { offerFacts } from '../../api/workloads/option-facts.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { formatMb, plural } from '../../base/core/text.ts';
 import type { CellId } from '../../model/ids.ts';

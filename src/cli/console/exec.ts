@@ -13,8 +13,8 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { parseEnvVar, withoutUnset } from '../lrps/env-file.ts';
-import { collect } from '../lrps/spec-flags.ts';
+import { parseEnvVar, withoutUnset } from '../workloads/env-file.ts';
+import { collect } from '../workloads/spec-flags.ts';
 import { openOrFail, pickAnyContainer } from './pick-instance.ts';
 import { joinConsole, terminalSize } from './terminal.ts';
 

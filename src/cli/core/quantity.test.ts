@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseCheck } from '../lrps/check-flag.ts';
+import { parseCheck } from '../workloads/check-flag.ts';
 import {
   parseCpuMilli,
   parseDurationMs,

@@ -3,11 +3,11 @@
 import type { AwayCell } from '../../api/cells/cell-shapes.ts';
 import type { ContainerMetrics, HostMetrics } from '../../api/cells/usage-shapes.ts';
 import type { CellView, InstanceView, LrpView } from '../../api/endpoints.ts';
-import { asleepWords, isAsleep } from '../../api/lrps/autoscale-text.ts';
-import { lastCrashText, taskFailureText } from '../../api/lrps/crash-text.ts';
-import type { TaskView } from '../../api/lrps/row-shapes.ts';
-import { endedSidecarsText, imageWithSidecars } from '../../api/lrps/sidecar-text.ts';
-import { wantedPorts } from '../../api/services/service-text.ts';
+import { wantedPorts } from '../../api/networking/service-text.ts';
+import { asleepWords, isAsleep } from '../../api/workloads/autoscale-text.ts';
+import { lastCrashText, taskFailureText } from '../../api/workloads/crash-text.ts';
+import type { TaskView } from '../../api/workloads/row-shapes.ts';
+import { endedSidecarsText, imageWithSidecars } from '../../api/workloads/sidecar-text.ts';
 import { formatMb } from '../../base/core/text.ts';
 import { pullingWords } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';

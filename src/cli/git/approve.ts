@@ -1,6 +1,6 @@
 /** Shows the plan of a commit that waits, and lets a person agree. */
-import type { FollowView } from '../../api/follow/follow-shapes.ts';
-import { commitText } from '../../api/follow/follow-text.ts';
+import type { FollowView } from '../../api/gitops/follow-shapes.ts';
+import { commitText } from '../../api/gitops/follow-text.ts';
 import { applicationPlanLines } from '../applications/application-prose.ts';
 import { type ApplyFlags, askAboutPlan } from '../applications/apply.ts';
 import { type Cli, isData, printData } from '../cli.ts';

@@ -1,6 +1,6 @@
 /** `skep app`: applications that follow a git repository. */
 
-import { sourceText } from '../../api/follow/follow-text.ts';
+import { sourceText } from '../../api/gitops/follow-text.ts';
 import type { ApplyFlags } from '../applications/apply.ts';
 import { withFollowFlags } from '../applications/follow-flags.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';

@@ -5,8 +5,8 @@ import { shop } from '../../../test/kit/applications/follow-fixture.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { until } from '../../../test/kit/wait.ts';
 import { applicationSpecSchema } from '../../model/application.ts';
-import { digestOf } from '../../server/follow/read.ts';
-import { followKey } from '../../server/follow/records.ts';
+import { digestOf } from '../../server/gitops/read.ts';
+import { followKey } from '../../server/records/gitops.ts';
 
 const git = new FakeGit();
 const fixture = cliFixture({ git });

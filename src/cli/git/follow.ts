@@ -1,9 +1,9 @@
 /** `skep app follow`: makes a push the deployment. */
 
-import { followRoutes } from '../../api/follow/follow-routes.ts';
-import type { FollowView } from '../../api/follow/follow-shapes.ts';
-import { sourceText } from '../../api/follow/follow-text.ts';
-import { isSameServer, parseGitUrl } from '../../api/follow/git-url.ts';
+import { followRoutes } from '../../api/gitops/follow-routes.ts';
+import type { FollowView } from '../../api/gitops/follow-shapes.ts';
+import { sourceText } from '../../api/gitops/follow-text.ts';
+import { isSameServer, parseGitUrl } from '../../api/gitops/git-url.ts';
 import { validate } from '../../api/validation.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { withFollowFlags } from '../applications/follow-flags.ts';
@@ -16,8 +16,8 @@ import { formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { collect, inFlags } from '../lrps/spec-flags.ts';
 import { confirm, mayAsk, readPassword } from '../prompt.ts';
+import { collect, inFlags } from '../workloads/spec-flags.ts';
 import { settleFirstCommit } from './approve.ts';
 import { followsOf, type WatchFlags } from './status.ts';
 

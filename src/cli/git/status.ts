@@ -1,7 +1,7 @@
 /** `skep app status`, and the wait for the result of a commit. */
 
-import type { FollowView } from '../../api/follow/follow-shapes.ts';
-import { commitText, followLines, followNews, headNews, staleLines } from '../../api/follow/follow-text.ts';
+import type { FollowView } from '../../api/gitops/follow-shapes.ts';
+import { commitText, followLines, followNews, headNews, staleLines } from '../../api/gitops/follow-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { shortCommit } from '../../model/follow.ts';
 import { applyTimeoutMs } from '../applications/follow-flags.ts';

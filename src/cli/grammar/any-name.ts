@@ -10,10 +10,10 @@ import { commandFor } from '../core/by-kind.ts';
 import { withGlobals } from '../flags.ts';
 import type { Exit, Host } from '../io.ts';
 import { findContainer, findLrp } from '../lookup.ts';
-import { showLrp } from '../lrps/show.ts';
 import { isUnclearName } from '../named.ts';
 import { type SteerFlags } from '../updates/steer.ts';
 import { untilOption } from '../updates/until-flag.ts';
+import { showLrp } from '../workloads/show.ts';
 
 export async function findNamed(cli: Cli, name: string, isWhole: boolean): Promise<Named> {
   if (name === here)

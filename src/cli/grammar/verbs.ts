@@ -17,7 +17,7 @@ export const anyNameVerbs = [
     summary: 'explain the state of a resource',
     group,
     reads: true,
-    load: async () => (await import('../lrps/why.ts')).whyCommand,
+    load: async () => (await import('../workloads/why.ts')).whyCommand,
   },
   {
     name: 'edit',

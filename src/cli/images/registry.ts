@@ -11,8 +11,8 @@ import { formatAge } from '../core/format.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { collect, inFlags } from '../lrps/spec-flags.ts';
 import { askFor, readPassword } from '../prompt.ts';
+import { collect, inFlags } from '../workloads/spec-flags.ts';
 
 /** Two cells may try, one after the other. */
 const testDeadlineMs = 40_000;

@@ -1,6 +1,6 @@
 /** `skep logs`: prints what instances write, in the order of time. */
 
-import { lastCrashText } from '../../api/lrps/crash-text.ts';
+import { lastCrashText } from '../../api/workloads/crash-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { awayText } from '../../client/lrp-logs.ts';
 import { type ContainerChoice, sidecarNames } from '../../client/sidecar-names.ts';

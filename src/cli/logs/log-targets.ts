@@ -1,8 +1,8 @@
 /** Finds what the names and flags of `skep logs` mean: what to search for, and which instances there are now. */
 
 import type { LogSearch } from '../../api/logs/log-search.ts';
-import { requireSidecar } from '../../api/lrps/sidecar-text.ts';
 import { nameAmong } from '../../api/names.ts';
+import { requireSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { allPages } from '../../client/pages.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';

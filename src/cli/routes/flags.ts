@@ -9,7 +9,7 @@ import type { Cli } from '../cli.ts';
 import { type Command, Option } from '../command.ts';
 import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
 import { choiceOption } from '../flags.ts';
-import { collect } from '../lrps/spec-flags.ts';
+import { collect } from '../workloads/spec-flags.ts';
 import { type PasswordFlags, usersOf } from './passwords.ts';
 
 type Login = { guid: string; port?: number; path: string };

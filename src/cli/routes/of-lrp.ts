@@ -6,7 +6,7 @@ import { type Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { servicesInForce } from '../in-force.ts';
-import { collect, inFlags } from '../lrps/spec-flags.ts';
+import { collect, inFlags } from '../workloads/spec-flags.ts';
 import { tellRoute, warnAll } from './outcome.ts';
 
 export interface RouteOption {

@@ -4,8 +4,8 @@ import { refuseHash } from '../../api/routes/route-change.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
 import { wrongValue } from '../core/quantity.ts';
-import { readFile } from '../lrps/spec-flags.ts';
 import { readPassword } from '../prompt.ts';
+import { readFile } from '../workloads/spec-flags.ts';
 
 export interface PasswordFlags {
   readonly user?: readonly string[];

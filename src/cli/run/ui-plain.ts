@@ -19,7 +19,7 @@ import { commandLanguage } from '../../tui/core/app/commands.ts';
 import { changeLines, rowLine, totalsLine, type ViewRows } from '../../tui/core/lists/plain.ts';
 import type { Data, Effect, Page, PageContext, PageEvent, Want } from '../../tui/core/page.ts';
 import { createFeeds } from '../../tui/feeds.ts';
-import { findThings } from '../../tui/find-things.ts';
+import { findResources } from '../../tui/find-resources.ts';
 import { type Address, anotherServer, type Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { parseTime } from '../core/period.ts';
@@ -75,7 +75,7 @@ async function withNames(
   if (find?.do !== 'find') return effects;
   const after = (event: PageEvent) => first.dialog.on(event, context).effects ?? [];
   try {
-    return after({ kind: 'answer', id: find.id, value: await findThings(client, find, signal) });
+    return after({ kind: 'answer', id: find.id, value: await findResources(client, find, signal) });
   } catch (error) {
     const rest = after({ kind: 'failed', id: find.id, error: errorBodyOf(error) });
     if (rest.some((one) => one.do === 'flash')) throw error;

@@ -1,7 +1,7 @@
 /** `skep schedule add` and `skep schedule set`. */
 
 import type { RouteInput } from '../../api/endpoints.ts';
-import { likeSidecar } from '../../api/lrps/sidecar-text.ts';
+import { likeSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Job, specOfSchedule } from '../../model/schedule.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -10,9 +10,9 @@ import { parseDurationMs } from '../core/quantity.ts';
 import { splitSidecar } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { type PlacementFlags, placementOf, withPlacementFlags } from '../lrps/placement-flags.ts';
-import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../lrps/spec-flags.ts';
 import { confirmTaskMounts } from '../volumes/mirror-warning.ts';
+import { type PlacementFlags, placementOf, withPlacementFlags } from '../workloads/placement-flags.ts';
+import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../workloads/spec-flags.ts';
 import { getSchedule, printChanged } from './show.ts';
 
 type Body = RouteInput<'setSchedule'>['body'];

@@ -4,7 +4,7 @@ import type { SecretKind, SecretUse } from '../../model/secret.ts';
 import type { SecretUser } from '../../model/secret-use.ts';
 import type { Cli } from '../cli.ts';
 import { type Command } from '../command.ts';
-import { parseUse } from '../lrps/secret-flag.ts';
+import { parseUse } from '../workloads/secret-flag.ts';
 
 export interface SecretFlags {
   readonly secret?: SecretUse[];

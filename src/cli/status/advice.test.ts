@@ -19,7 +19,7 @@ import { problemKinds } from '../../api/status/problem-codes.ts';
 import { problemGroups } from '../../api/status/problem-groups.ts';
 import { commandText } from '../../base/core/advice.ts';
 import type { CellId } from '../../model/ids.ts';
-import { incidentsOf } from '../../server/alerts/incidents/incidents.ts';
+import { incidentsOf } from '../../server/incidents/incidents.ts';
 import { serverHealth } from '../../server/quorum/server-health.ts';
 import { findProblems } from '../../server/status/problems.ts';
 

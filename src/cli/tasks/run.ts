@@ -1,7 +1,7 @@
 /** `skep task run` starts a task, and `skep task wait` waits for its end. */
 
 import type { RouteOutput } from '../../api/endpoints.ts';
-import { likeSidecar } from '../../api/lrps/sidecar-text.ts';
+import { likeSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { neverRan } from '../../model/crash-cause.ts';
 import { lastCrash } from '../../model/old-reason.ts';
@@ -16,12 +16,12 @@ import { type WaitFlags, withGlobals, withTimeoutFlag, withWaitFlags } from '../
 import { tellInterrupt, tellTimeout } from '../follow.ts';
 import type { Host } from '../io.ts';
 import { findTask } from '../lookup.ts';
-import { type PlacementFlags, placementOf, withPlacementFlags } from '../lrps/placement-flags.ts';
-import { type ServiceFlags, serviceFieldsOf, withReachFlags } from '../lrps/service-flags.ts';
-import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../lrps/spec-flags.ts';
-import { uploadsOf, withUploadFlag } from '../lrps/step-flags.ts';
 import { confirm } from '../prompt.ts';
 import { confirmTaskMounts } from '../volumes/mirror-warning.ts';
+import { type PlacementFlags, placementOf, withPlacementFlags } from '../workloads/placement-flags.ts';
+import { type ServiceFlags, serviceFieldsOf, withReachFlags } from '../workloads/service-flags.ts';
+import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../workloads/spec-flags.ts';
+import { uploadsOf, withUploadFlag } from '../workloads/step-flags.ts';
 import { checkInteractive, joinTask } from './interactive.ts';
 import { passOn, TaskOutput } from './output.ts';
 import { prepareCopy, prepareTool, withProjectEnv } from './tool-service.ts';

@@ -1,6 +1,6 @@
 /** `skep task ls`, `show`, `cancel` and `rm`. */
 
-import { stepsText } from '../../api/lrps/steps-text.ts';
+import { stepsText } from '../../api/workloads/steps-text.ts';
 import { formatMb } from '../../base/core/text.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { shownUrl } from '../../model/step-tree.ts';

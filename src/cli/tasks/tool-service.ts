@@ -4,7 +4,7 @@
  */
 
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
-import { likeSidecar } from '../../api/lrps/sidecar-text.ts';
+import { likeSidecar } from '../../api/workloads/sidecar-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import { anonymousMounts } from '../../model/anonymous-volumes.ts';
@@ -24,7 +24,7 @@ import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { follow } from '../follow.ts';
 import { listLrps } from '../lookup.ts';
-import { withoutUnset } from '../lrps/env-file.ts';
+import { withoutUnset } from '../workloads/env-file.ts';
 
 /** Returns the name of the LRP that `typed` means then. */
 export async function prepareTool(cli: Cli, typed: string): Promise<string> {

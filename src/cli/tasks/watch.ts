@@ -1,13 +1,13 @@
 /** Follows a task until it is over, and shows how far it is. */
-import type { TaskView } from '../../api/lrps/row-shapes.ts';
+import type { TaskView } from '../../api/workloads/row-shapes.ts';
 import type { Timer } from '../../base/clock.ts';
 import { watchRows } from '../../client/retry.ts';
 import type { Task } from '../../model/task.ts';
 import type { Cli } from '../cli.ts';
 import { taskReason, taskState } from '../core/rows.ts';
 import { followingRetry } from '../follow.ts';
-import { pullLine, settleMs } from '../lrps/progress.ts';
 import { waitLimit } from '../wait-limit.ts';
+import { pullLine, settleMs } from '../workloads/progress.ts';
 
 export type End =
   | { readonly kind: 'over' | 'unplaced'; readonly task: Task }

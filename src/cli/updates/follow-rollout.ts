@@ -5,7 +5,7 @@ import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import { watchRows } from '../../client/retry.ts';
 import type { Cli } from '../cli.ts';
 import { type Change, follow } from '../follow.ts';
-import { pullNews } from '../lrps/progress.ts';
+import { pullNews } from '../workloads/progress.ts';
 
 interface Rollout extends Omit<Change, 'what'> {
   readonly kind: 'update' | 'restart';

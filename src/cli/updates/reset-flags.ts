@@ -1,6 +1,6 @@
 /** `--no-…` of `skep update`: returns what an option of `skep run` sets to its default. */
 import { type Command, Option } from '../command.ts';
-import { flagFields } from '../lrps/lrp-flags.ts';
+import { flagFields } from '../workloads/lrp-flags.ts';
 
 /** The command is no option of `skep run`, but it has a default, too. */
 const fields: Readonly<Record<string, string | readonly string[]>> = {

@@ -16,9 +16,9 @@ import { parseTarget } from '../core/target.ts';
 import { defaultTimeoutMs, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, listLrps, requireWholeName } from '../lookup.ts';
-import { planEnd, printPlans, requireIndex } from '../lrps/plans.ts';
 import { warnOfJobsInside } from '../schedules/jobs-inside.ts';
 import { tellImageData } from '../volumes/image-data.ts';
+import { planEnd, printPlans, requireIndex } from '../workloads/plans.ts';
 import { followRollout } from './follow-rollout.ts';
 
 const manual = `

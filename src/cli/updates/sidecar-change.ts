@@ -1,6 +1,7 @@
 /** `skep update NAME:SIDECAR`: the options that say what a container runs change that sidecar. */
-import { requireSidecar } from '../../api/lrps/sidecar-text.ts';
+
 import { validate } from '../../api/validation.ts';
+import { requireSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp, UpdatedFields } from '../../model/desired-lrp.ts';
 import { type Sidecar, sidecarShape, sidecarsSchema } from '../../model/sidecar.ts';

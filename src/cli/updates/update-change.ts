@@ -7,10 +7,10 @@ import type { SecretUse } from '../../model/secret.ts';
 import type { ServiceSettings } from '../../model/service.ts';
 import type { Step } from '../../model/step-tree.ts';
 import type { EnvVar } from '../../model/workload.ts';
-import { mergeMounts, namesOfMount } from '../lrps/mount-flag.ts';
-import { mergeUses } from '../lrps/secret-flag.ts';
-import { mergeSidecars, type NamedSidecar } from '../lrps/sidecar-flag.ts';
-import { changedSetup } from '../lrps/step-flags.ts';
+import { mergeMounts, namesOfMount } from '../workloads/mount-flag.ts';
+import { mergeUses } from '../workloads/secret-flag.ts';
+import { mergeSidecars, type NamedSidecar } from '../workloads/sidecar-flag.ts';
+import { changedSetup } from '../workloads/step-flags.ts';
 
 export interface NamedFields {
   /** As `skep run` sends them, but only those that were given. */

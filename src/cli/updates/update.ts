@@ -14,15 +14,6 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findContainer, requireWholeName } from '../lookup.ts';
 import {
-  type AutoscaleFlags,
-  autoscaleOf,
-  withAutoscaleFlags,
-  withAutoscaleResets,
-} from '../lrps/autoscale-flags.ts';
-import { type LrpFlags, lrpFieldsOf, withLrpFlags } from '../lrps/lrp-flags.ts';
-import { collect } from '../lrps/spec-flags.ts';
-import { type WatchFlags, watchImageOf, withWatchFlags, withWatchResets } from '../lrps/watch-flags.ts';
-import {
   checkRoutes,
   type RouteOption,
   tellReached,
@@ -30,6 +21,15 @@ import {
   withRouteOption,
 } from '../routes/of-lrp.ts';
 import { planStandby, standbyFlag, thenKeepStandby } from '../volumes/standby.ts';
+import {
+  type AutoscaleFlags,
+  autoscaleOf,
+  withAutoscaleFlags,
+  withAutoscaleResets,
+} from '../workloads/autoscale-flags.ts';
+import { type LrpFlags, lrpFieldsOf, withLrpFlags } from '../workloads/lrp-flags.ts';
+import { collect } from '../workloads/spec-flags.ts';
+import { type WatchFlags, watchImageOf, withWatchFlags, withWatchResets } from '../workloads/watch-flags.ts';
 import { carryOut } from './begin.ts';
 import { type PolicyFlags, policyOf, withPolicyFlags } from './policy-flags.ts';
 import { resetFields, withResetFlags } from './reset-flags.ts';

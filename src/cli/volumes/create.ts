@@ -5,7 +5,7 @@ import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { collect, inFlags } from '../lrps/spec-flags.ts';
+import { collect, inFlags } from '../workloads/spec-flags.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 
 interface Flags {

@@ -11,7 +11,7 @@ import { type DataSet, type Volume, volumeRecords } from '../../model/volume.ts'
 import { backupDefaults } from '../../model/volume-backup.ts';
 import type { FoundSet } from '../../model/volume-disk.ts';
 import { volumeIdOf } from '../../model/volume-use.ts';
-import { openSealed, sealedPut } from '../../server/routes/https/sealed.ts';
+import { openSealed, sealedPut } from '../../server/records/sealed.ts';
 import { encode } from '../../store/core/codec.ts';
 import { backupKeysKey, secretKey } from '../../store/core/keys.ts';
 import { volumeOf } from '../../store/core/volumes.ts';

@@ -6,7 +6,7 @@ import { until } from '../../../test/kit/wait.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type DataSet, switchData, type Volume } from '../../model/volume.ts';
-import { withSnapshot } from '../../server/volumes/core/volume-snapshots.ts';
+import { withSnapshot } from '../../server/mounts/core/volume-snapshots.ts';
 import { encode } from '../../store/core/codec.ts';
 import { leaderKey, presenceKey, volumeKey } from '../../store/core/keys.ts';
 

@@ -10,10 +10,10 @@ import { type Cli, isData, printData } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { checkRequest } from '../grammar/check-request.ts';
 import { findLrp } from '../lookup.ts';
-import { awaitEveryCell } from '../lrps/await-every-cell.ts';
-import { awaitLrp } from '../lrps/await-lrp.ts';
 import { confirm } from '../prompt.ts';
 import type { PolicyFlags } from '../updates/policy-flags.ts';
+import { awaitEveryCell } from '../workloads/await-every-cell.ts';
+import { awaitLrp } from '../workloads/await-lrp.ts';
 import { followJob } from './follow-job.ts';
 
 /** All instances stop at once, so these have no meaning here. */

@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { buildActual, buildDesired, buildDrained } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { buildVolume, mountOf, nfs, volumeCell, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
-import { withoutValues } from '../../api/lrps/hidden-values.ts';
+import { withoutValues } from '../../api/workloads/hidden-values.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { encode } from '../../store/core/codec.ts';

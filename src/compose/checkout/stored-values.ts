@@ -8,7 +8,7 @@ import type { Finding, Path } from '../read/finding.ts';
 import type { Reading } from '../read/reading.ts';
 import { base64Of } from '../translate/contents.ts';
 import { projectExtensionSchema } from '../translate/extension.ts';
-import { distinct, Spot, walk } from '../translate/spot.ts';
+import { distinct, Location, walk } from '../translate/location.ts';
 
 const sign = 'skep0stored0';
 const markOf = (variable: string): string => `${sign}${variable}0end`;
@@ -31,10 +31,10 @@ const isCommand = (path: Path): boolean => ['command', 'entrypoint', 'healthchec
 /** Refuses passwords that stand in the repository, and stored values that would be needed in the clear. */
 export function passwordFindings({ project, sources }: Reading): Finding[] {
   const findings: Finding[] = [];
-  const top = new Spot(sources, findings);
+  const top = new Location(sources, findings);
   const { plain = [], stored = [] } = projectExtensionSchema.safeParse(project['x-skep']).data ?? {};
-  const refuse = (spot: Spot, name: string): undefined =>
-    spot.refuse(
+  const refuse = (location: Location, name: string): undefined =>
+    location.refuse(
       `This password is stored in Git. Use \${${name}} here, and store it as a secret: skep secret set ${project.name}_${name}. If it is not a password, add ${name} to x-skep.plain.`,
     );
   walk(project.services, ['services'], (value, path) => {
@@ -51,9 +51,9 @@ export function passwordFindings({ project, sources }: Reading): Finding[] {
         refuse(top.at(...path), 'PASSWORD');
     }
     if (typeof value !== 'string') return true;
-    const spot = top.at(...path);
+    const location = top.at(...path);
     const [, , section, key] = path.map(String);
-    const variables = spot.parts.flatMap(({ variable, text }) =>
+    const variables = location.parts.flatMap(({ variable, text }) =>
       variable ? { name: variable.name, text } : [],
     );
     if (variables.some(({ name }) => stored.includes(name) || plain.includes(name))) return true;
@@ -63,7 +63,7 @@ export function passwordFindings({ project, sources }: Reading): Finding[] {
     const isWhole = section === 'environment' && isPassword(key ?? '', value);
     const passwords = isWhole ? [value] : [...(value.match(innerPassword) ?? []), ...spelledPasswords(value)];
     if (plain.includes(key ?? '') || plain.includes(name)) return true;
-    if (given !== undefined || !passwords.every(isMarked)) refuse(spot, given?.name ?? name);
+    if (given !== undefined || !passwords.every(isMarked)) refuse(location, given?.name ?? name);
     return true;
   });
   for (const [key, { external, environment, content = '' }] of Object.entries(project.secrets ?? {})) {

@@ -8,7 +8,7 @@ import { type Finding, keyOf, type Path } from '../read/finding.ts';
 import { readProject } from '../read/read-project.ts';
 import { hasTraefikLabels } from '../traefik/traefik.ts';
 import { pathsOf } from '../translate/disk.ts';
-import { isObject } from '../translate/spot.ts';
+import { isObject } from '../translate/location.ts';
 import { translate, withoutStored } from '../translate/translate.ts';
 import { exportApplication } from './export.ts';
 

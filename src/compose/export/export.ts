@@ -21,7 +21,7 @@ import { serviceNames } from '../../model/service.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import { readProject } from '../read/read-project.ts';
 import { failoverExtensionOf } from '../translate/failover.ts';
-import { distinct, isObject, some } from '../translate/spot.ts';
+import { distinct, isObject, some } from '../translate/location.ts';
 import { translate } from '../translate/translate.ts';
 import { composeService, Interpolated, isMountedAsFile, variablesOf } from './service.ts';
 import { composeSidecar, sidecarServices } from './sidecars.ts';

@@ -1,6 +1,6 @@
 /** A Compose file while it is written from what an engine says, and the pieces that services and containers share. */
 import { stringify } from 'yaml';
-import { cut, isObject } from '../translate/spot.ts';
+import { cut, isObject } from '../translate/location.ts';
 import {
   applicationOf,
   type EngineMount,

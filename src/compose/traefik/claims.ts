@@ -3,7 +3,7 @@ import { lrpNameOf } from '../../model/application-names.ts';
 import { whyReserved } from '../../model/reserved-ports.ts';
 import { anyHost, applicationRouteSchema, barePath, isGuarded, type RouteSpec } from '../../model/route.ts';
 import type { Project } from '../read/project.ts';
-import { type Spot, some } from '../translate/spot.ts';
+import { type Location, some } from '../translate/location.ts';
 import type { Definitions } from './definitions.ts';
 import { type Effects, noEffects } from './effects.ts';
 import { type Entrance, entrancesOf } from './entrances.ts';
@@ -23,7 +23,7 @@ export interface Claim {
   readonly toHttps: boolean;
   /** Among the routers that fit a request, Traefik takes the highest. */
   readonly priority: number;
-  readonly spot: Spot;
+  readonly location: Location;
 }
 
 export interface Surroundings {
@@ -36,7 +36,7 @@ const known =
   /^(rule(syntax)?|entrypoints|middlewares|service|priority|tls(\.(certresolver|options|passthrough|domains.*))?)(\[\d+\])?$/;
 
 export function claimsOf(router: Router, around: Surroundings): Claim[] {
-  const { settings, spot } = router;
+  const { settings, location } = router;
   const backends = around.backends.filter(({ name }) => name === router.backend);
   if (leadsToTraefik(router, backends)) return reportOwn(router, around.definitions) ?? [];
   reportUnknown(router);
@@ -47,8 +47,10 @@ export function claimsOf(router: Router, around: Surroundings): Claim[] {
   // Requests that lose their router go to a wider route, which does not check them.
   const leaveOut = (why: string): Claim[] =>
     (entrances.some(({ effects }) => isGuarded(effects.fields))
-      ? spot.refuse(`This Traefik router restricts access, but cannot be converted to a Skep route: ${why}.`)
-      : spot.warn(`Cannot convert this Traefik router to a Skep route: ${why}.`)) ?? [];
+      ? location.refuse(
+          `This Traefik router restricts access, but cannot be converted to a Skep route: ${why}.`,
+        )
+      : location.warn(`Cannot convert this Traefik router to a Skep route: ${why}.`)) ?? [];
   const rule = valueOf(settings, 'rule');
   if (!rule) return leaveOut('the router has no rule, and Skep does not generate a default hostname');
   const matches = matchesOf(router, rule);
@@ -74,20 +76,21 @@ export function claimsOf(router: Router, around: Surroundings): Claim[] {
       const own =
         router.protocol === 'tcp'
           ? tcpFields(router, match, entrance)
-          : httpFields(match, entrance, effects, spot);
+          : httpFields(match, entrance, effects, location);
       if (typeof own === 'string') return leaveOut(own);
       return own.flatMap(({ toHttps = false, ...fields }): Claim[] => {
         const { data: route, error } = applicationRouteSchema.safeParse(
           defined({ ...shared, ...effects.fields, ...fields }),
         );
-        if (route === undefined) return spot.refuse(`Invalid route: ${issueText(error.issues[0])}.`) ?? [];
+        if (route === undefined)
+          return location.refuse(`Invalid route: ${issueText(error.issues[0])}.`) ?? [];
         return [
           {
             route,
             scheme: entrance.scheme,
             toHttps: toHttps || effects.toHttps || entrance.redirects,
             priority,
-            spot,
+            location,
           },
         ];
       });
@@ -104,10 +107,12 @@ const leadsToTraefik = ({ backend }: Router, backends: readonly Backend[]): bool
   backend?.endsWith('@internal') === true ||
   (backends.length > 0 && backends.every(({ owner }) => isTraefik(owner.service)));
 
-function reportOwn({ settings, spot }: Router, definitions: Definitions): undefined {
+function reportOwn({ settings, location }: Router, definitions: Definitions): undefined {
   if (onlyToHttps(listOf(settings, 'middlewares'), definitions))
-    return spot.note('Skep routes redirect to HTTPS automatically, so this Traefik router is not needed.');
-  return spot.warn(
+    return location.note(
+      'Skep routes redirect to HTTPS automatically, so this Traefik router is not needed.',
+    );
+  return location.warn(
     'This router points to Traefik itself, so no route is created. Remove it, and list routes with: skep routes',
   );
 }
@@ -120,23 +125,23 @@ function reportDomains({ settings }: Router, matches: readonly Match[]): void {
     (name) => name !== '' && !matches.some(({ host }) => host === name),
   );
   const wildcard = labels.find(({ value }) => value.includes('*.'));
-  const spot = (wildcard ?? labels[0])?.spot;
+  const location = (wildcard ?? labels[0])?.location;
   if (others.length > 0)
-    spot?.warn(
+    location?.warn(
       `Skep requests certificates only for route hostnames, not for ${others.slice(0, 3).join(', ').slice(0, 200)}. Remove tls.domains.${wildcard ? ` Hostnames that the CA cannot reach require a DNS challenge. ${askAdmin()}` : ''}`,
     );
-  else if (wildcard) spot?.note(`Wildcard certificates require a DNS challenge. ${askAdmin()}`);
+  else if (wildcard) location?.note(`Wildcard certificates require a DNS challenge. ${askAdmin()}`);
 }
 
 function reportUnknown({ settings }: Router): void {
   for (const one of settings) {
     if (known.test(one.key)) continue;
     if (one.key.startsWith('observability.'))
-      one.spot?.warn(
+      one.location?.warn(
         'Skep counts requests for every route, but does not log or trace them. Remove this setting.',
       );
     else
-      one.spot?.refuse(
+      one.location?.refuse(
         'Unknown router option. A typo here could leave the route unprotected. Fix or remove it.',
       );
   }
@@ -146,7 +151,7 @@ const defined = (fields: object): object =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 
 function effectsOf(
-  { settings, spot, protocol, inline }: Router,
+  { settings, location, protocol, inline }: Router,
   entrance: Entrance,
   { definitions, project }: Surroundings,
 ): Effects {
@@ -155,7 +160,7 @@ function effectsOf(
     definitions,
     project,
     effects: noEffects(),
-    spot: named?.spot ?? spot,
+    location: named?.location ?? location,
     protocol,
     seen: new Set<string>(),
   };
@@ -165,14 +170,14 @@ function effectsOf(
   return use.effects;
 }
 
-function matchesOf({ parse, spot }: Router, rule: string): Match[] | string {
+function matchesOf({ parse, location }: Router, rule: string): Match[] | string {
   try {
     const matches = parse(rule);
     return matches.length > 0 ? matches : "the router's rule can never match a request";
   } catch (error) {
     if (!(error instanceof RuleProblem)) throw error;
     return error.isMalformed
-      ? (spot.refuse(`Cannot parse the rule: ${error.message}.`) ?? [])
+      ? (location.refuse(`Cannot parse the rule: ${error.message}.`) ?? [])
       : error.message;
   }
 }
@@ -198,7 +203,7 @@ function httpFields(
   { host = anyHost, path = '', strips }: Match,
   entrance: Entrance,
   effects: Effects,
-  spot: Spot,
+  location: Location,
 ): Fields[] {
   return pathChanges(effects, path, strips === true).map((change) => ({
     host,
@@ -212,7 +217,7 @@ function httpFields(
       ...effects.requestHeaders.values(),
     ]),
     responseHeaders: some([...effects.responseHeaders.values()]),
-    trustedProxies: trustOf(entrance, effects, spot),
+    trustedProxies: trustOf(entrance, effects, location),
     timeoutMs: entrance.timeoutMs,
     ...redirectOf(effects, host, change.path, entrance.scheme === 'http' ? 'http' : 'https'),
   }));
@@ -222,7 +227,11 @@ function httpFields(
  * The guards of a route go by the address that a trusted proxy names, and those of Traefik by the one that connects. Where
  * that differs, the guard comes first.
  */
-function trustOf({ trusts, redirects }: Entrance, effects: Effects, spot: Spot): string[] | undefined {
+function trustOf(
+  { trusts, redirects }: Entrance,
+  effects: Effects,
+  location: Location,
+): string[] | undefined {
   if (redirects) return undefined;
   const { fields, behindProxy, loginTrusts } = effects;
   const trustsAll = trusts?.some((range) => range.endsWith('/0')) === true;
@@ -240,7 +249,7 @@ function trustOf({ trusts, redirects }: Entrance, effects: Effects, spot: Spot):
   const wouldBeFooled =
     trustsAll && (fields.rateLimit !== undefined || (fields.forwardAuth !== undefined && !loginTrusts));
   if (trusts === undefined || (fields.allowFrom === undefined && !wouldBeFooled)) return trusts;
-  return spot.warn(
+  return location.warn(
     "This router filters on the connection's source IP, so its route does not trust any proxy. To filter clients behind a proxy, set forwardedHeaders.trustedIPs, and set ipStrategy.depth=1 in the IP allowlist.",
   );
 }

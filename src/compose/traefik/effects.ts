@@ -2,7 +2,7 @@
 import type { RouteSpec } from '../../model/route.ts';
 import type { Rewrite } from '../../model/route-rewrite.ts';
 import type { Project } from '../read/project.ts';
-import type { Spot } from '../translate/spot.ts';
+import type { Location } from '../translate/location.ts';
 import type { Setting, Settings } from './settings.ts';
 
 type Headers = Map<string, { name: string; value: string }>;
@@ -24,7 +24,7 @@ export interface Effects {
   loginTrusts?: boolean;
 }
 
-export type Voice = Pick<Spot, 'refuse' | 'warn' | 'note'>;
+export type Voice = Pick<Location, 'refuse' | 'warn' | 'note'>;
 
 /** @param at speaks at the line of a setting. For a middleware from elsewhere, it speaks at the label that names it. */
 export type Apply = (

@@ -1,5 +1,5 @@
 /** The entry points of a router: whether clients come with TLS, on which port, and what they pass there. */
-import { some } from '../translate/spot.ts';
+import { some } from '../translate/location.ts';
 import type { Definitions } from './definitions.ts';
 import type { Router } from './routers.ts';
 import { find, isOn, isTrue, listOf, type Settings, under, valueOf } from './settings.ts';
@@ -35,7 +35,7 @@ function namesOf({ settings, protocol }: Router, definitions: Definitions) {
 
 export function entrancesOf(router: Router, definitions: Definitions): Entrance[] {
   const { settings, protocol } = router;
-  const spot = find(settings, 'entrypoints')?.spot ?? router.spot;
+  const location = find(settings, 'entrypoints')?.location ?? router.location;
   const hasTls = isOn(settings, 'tls');
   const { names, open } = namesOf(router, definitions);
   if (hasTls) checkTlsOptions(valueOf(settings, 'tls.options'), router, definitions);
@@ -44,7 +44,7 @@ export function entrancesOf(router: Router, definitions: Definitions): Entrance[
   return names.flatMap((name): Entrance[] => {
     const { found, conflict } = definitions.get(`${name}@entrypoint`);
     if (conflict !== undefined)
-      spot.refuse(
+      location.refuse(
         `Entry point ${name} has conflicting definitions in ${conflict}. Add the correct configuration with -f.`,
       );
     if (found === undefined) {
@@ -60,12 +60,12 @@ export function entrancesOf(router: Router, definitions: Definitions): Entrance[
         ];
       if (protocol === 'tcp')
         return (
-          spot.warn(
+          location.warn(
             `The port for entry point ${name} is not defined, so no route is created. ${giveSettings}`,
           ) ?? []
         );
       return (
-        spot.refuse(
+        location.refuse(
           `Traefik entry point ${name} is not defined, so Skep cannot tell whether it is meant to be public. ${giveSettings}`,
         ) ?? []
       );
@@ -73,15 +73,17 @@ export function entrancesOf(router: Router, definitions: Definitions): Entrance[
     const closed = valueOf(found, 'closed');
     if (closed !== undefined) {
       if (names.some((other) => open.includes(other))) return [];
-      spot.refuse(
+      location.refuse(
         `Entry point ${name} ${closed}, but routes are exposed on every edge host. Use a public entry point, and protect the router with ipallowlist.`,
       );
     }
     if (closed === undefined && find(found, 'unpublished'))
-      spot.warn('Traefik does not publish any ports here, but Skep exposes this route on every edge host.');
+      location.warn(
+        'Traefik does not publish any ports here, but Skep exposes this route on every edge host.',
+      );
     const port = Number(valueOf(found, 'port'));
     if (protocol === 'http' && port !== 80 && port !== 443)
-      spot.warn(`Entry point ${name} uses port ${port}, but HTTP routes listen on 80 and 443.`);
+      location.warn(`Entry point ${name} uses port ${port}, but HTTP routes listen on 80 and 443.`);
     const isSecure = isTrue(valueOf(found, 'tls'));
     if (isSecure && !hasTls && protocol === 'http')
       checkTlsOptions(valueOf(found, 'options'), router, definitions);
@@ -102,21 +104,21 @@ export function entrancesOf(router: Router, definitions: Definitions): Entrance[
 /** Options of TLS may demand a certificate from each client. */
 function checkTlsOptions(
   written: string | undefined,
-  { settings, spot: ruleSpot }: Router,
+  { settings, location: ruleLocation }: Router,
   definitions: Definitions,
 ): void {
   if (isTrue(valueOf(settings, 'tls.passthrough'))) return;
   const name = (written ?? 'default').toLowerCase().replace(/@.*/, '');
-  const spot = find(settings, 'tls.options')?.spot ?? ruleSpot;
+  const location = find(settings, 'tls.options')?.location ?? ruleLocation;
   const { found, conflict } = definitions.get(`${name}@tls`);
   if (found === undefined && name === 'default') return;
   if (found === undefined || conflict !== undefined) {
-    spot.refuse(
+    location.refuse(
       `TLS options ${name} may require client certificates. Add the file that defines them with -f.`,
     );
   } else if (under(found, 'clientauth').length > 0) {
-    spot.refuse(
+    location.refuse(
       `TLS options ${name} request client certificates, which routes do not support. Use a TCP route to pass TLS through to the service.`,
     );
-  } else spot.warn(`TLS options ${name} are ignored; routes accept TLS 1.2 and later. Remove them.`);
+  } else location.warn(`TLS options ${name} are ignored; routes accept TLS 1.2 and later. Remove them.`);
 }

@@ -83,7 +83,7 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
   if ([...effects.requestHeaders.keys()].some((name) => name !== 'x-forwarded-proto'))
     voice.warn('Skep routes run forward auth before modifying headers. List this middleware first.');
   // An older release stored no address.
-  if (address?.value === '' && address.spot === undefined)
+  if (address?.value === '' && address.location === undefined)
     return voice.refuse(
       "The forward auth address is not stored in the cluster. Run 'skep up' again for the stack that defines this middleware.",
     );
@@ -93,7 +93,7 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
     );
   const [, host = '', port = 80, rest = ''] = addressForm.exec(address?.value ?? '') ?? [];
   // A name from another stack means a service of this one only if Traefik could reach it.
-  const own = lrpCalled(host, project, address?.spot === undefined);
+  const own = lrpCalled(host, project, address?.location === undefined);
   const headers = listOf(settings, 'authresponseheaders');
   const { data, error } = forwardAuthSchema.safeParse({
     guid: own ?? host,

@@ -6,7 +6,7 @@ import { hashKindOf, isTooSlow } from '../../model/password-hash.ts';
 import { routeShape } from '../../model/route.ts';
 import type { Project } from '../read/project.ts';
 import { durationMs } from '../read/units.ts';
-import { cut, type Spot } from '../translate/spot.ts';
+import { cut, type Location } from '../translate/location.ts';
 import type { Definitions } from './definitions.ts';
 import type { Apply, Effects, Voice } from './effects.ts';
 import { headers } from './headers.ts';
@@ -162,7 +162,7 @@ export interface Use {
   readonly project: Project;
   readonly effects: Effects;
   /** The label that names the middlewares. */
-  readonly spot: Spot;
+  readonly location: Location;
   readonly protocol: 'http' | 'tcp';
   /** Each middleware counts once for a router, which also ends a chain that names itself. */
   readonly seen: Set<string>;
@@ -188,22 +188,22 @@ export function applyNamed(names: readonly string[], provider: string, use: Use)
     const [name, at = provider] = cut(written.toLowerCase(), '@');
     const key = `${use.protocol === 'tcp' ? 'tcp:' : ''}${name}${/^(docker|swarm)$/.test(at) ? '' : `@${at}`}`;
     if (use.seen.has(key)) continue;
-    if (use.seen.size > 100) return use.spot.refuse('A router can have at most 100 middlewares.');
+    if (use.seen.size > 100) return use.location.refuse('A router can have at most 100 middlewares.');
     use.seen.add(key);
     const { found, conflict } = use.definitions.get(key);
     if (conflict !== undefined)
-      use.spot.refuse(`Middleware ${written} has conflicting definitions in ${conflict}. Remove one.`);
+      use.location.refuse(`Middleware ${written} has conflicting definitions in ${conflict}. Remove one.`);
     else if (found !== undefined) applyOne(found, written, at, use);
     else if (toHttpsByName.test(name) && name.includes('https')) {
       use.effects.toHttps = true;
-      use.spot.note(
+      use.location.note(
         `Middleware ${written} is not defined. Based on its name, Skep treats it as an HTTPS redirect.`,
       );
     } else {
       const meant = didYouMean(key, use.definitions.names());
       const where =
         'Deploy the stack that defines the middleware first, or add the Traefik configuration file with -f';
-      use.spot.refuse(
+      use.location.refuse(
         `Middleware ${written} is not defined, and may restrict access. ${where}${meant ? `. Or ${meant}` : '.'}`,
       );
     }
@@ -214,8 +214,8 @@ export function applyOne(middleware: Settings, name: string, provider: string, u
   for (const [kind, settings] of byName(middleware)) {
     const at = (one = settings[0]): Voice => {
       const say = (severity: 'refuse' | 'warn' | 'note') => (text: string) =>
-        use.spot[severity](`Middleware ${name}: ${text}`);
-      return one?.spot ?? { refuse: say('refuse'), warn: say('warn'), note: say('note') };
+        use.location[severity](`Middleware ${name}: ${text}`);
+      return one?.location ?? { refuse: say('refuse'), warn: say('warn'), note: say('note') };
     };
     const apply = kinds.get(kind);
     if (kind === 'chain') applyNamed(listOf(settings, 'middlewares'), provider, use);

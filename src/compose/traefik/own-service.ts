@@ -2,7 +2,7 @@
 import { ipRangeSchema } from '../../model/ip.ts';
 import type { Named, Project, Service } from '../read/project.ts';
 import { durationMs } from '../read/units.ts';
-import { cut, type Spot } from '../translate/spot.ts';
+import { cut, type Location } from '../translate/location.ts';
 import {
   byName,
   isOn,
@@ -20,11 +20,15 @@ export const isTraefik = ({ image = '' }: Service): boolean => /(^|\/)traefik(:[
 /** From its flags and its variables. */
 export function staticSettingsOf(
   { command = [], entrypoint = [], environment = {} }: Service,
-  spot: Spot,
+  location: Location,
 ): Setting[] {
   const variables = Object.entries(environment).flatMap(([name, value]) =>
     name.startsWith('TRAEFIK_')
-      ? setting(name.slice('TRAEFIK_'.length).replaceAll('_', '.'), value ?? '', spot.at('environment', name))
+      ? setting(
+          name.slice('TRAEFIK_'.length).replaceAll('_', '.'),
+          value ?? '',
+          location.at('environment', name),
+        )
       : [],
   );
   const words = [...entrypoint, ...command];
@@ -33,20 +37,20 @@ export function staticSettingsOf(
     const next = words[at + 1];
     const [key, value = next === undefined || next.startsWith('-') ? 'true' : next] = cut(word.slice(2), '=');
     const own =
-      at < entrypoint.length ? spot.at('entrypoint', at) : spot.at('command', at - entrypoint.length);
+      at < entrypoint.length ? location.at('entrypoint', at) : location.at('command', at - entrypoint.length);
     return key.toLowerCase() === 'entrypoints' ? oldEntryPoint(value, own) : setting(key, value, own);
   });
   return [...variables, ...flags];
 }
 
 /** Version 1: `Name:https Address::443 TLS`. */
-function oldEntryPoint(text: string, spot: Spot): Setting[] {
+function oldEntryPoint(text: string, location: Location): Setting[] {
   const pairs = text
     .replace(/^['"]|['"]$/g, '')
     .split(/\s+/)
     .map((word) => cut(word, ':'));
   const name = pairs.find(([key]) => key.toLowerCase() === 'name')?.[1] ?? '';
-  return pairs.map(([key, value = 'true']) => setting(`entrypoints.${name}.${key}`, value, spot));
+  return pairs.map(([key, value = 'true']) => setting(`entrypoints.${name}.${key}`, value, location));
 }
 
 const [usualTimeoutMs, longestTimeoutMs] = [60_000, 86_400_000];

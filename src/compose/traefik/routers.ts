@@ -2,7 +2,7 @@
 
 import { imagePort } from '../../model/route.ts';
 import type { Service } from '../read/project.ts';
-import { cut, distinct, type Spot } from '../translate/spot.ts';
+import { cut, distinct, type Location } from '../translate/location.ts';
 import { type Match, parseOldRule, parseRule } from './rule.ts';
 import {
   byName,
@@ -22,7 +22,7 @@ export interface Labels {
   readonly name: string;
   readonly service: Service;
   readonly settings: Settings;
-  readonly spot: Spot;
+  readonly location: Location;
   readonly isOfSwarm: boolean;
 }
 
@@ -39,7 +39,7 @@ export interface Router {
   readonly owner: Labels;
   /** With the keys of version 3. */
   readonly settings: Settings;
-  readonly spot: Spot;
+  readonly location: Location;
   readonly parse: (rule: string) => Match[];
   /** The name of its backend. Absent: it names none, and the labels have several. */
   readonly backend: string | undefined;
@@ -61,15 +61,15 @@ export function routersOf(labels: Labels): Found {
   const rest = labels.settings.filter(
     (one) => !isOld(one) && !/^(enable$|(http|tcp)\.(routers|services|middlewares)\.)/.test(one.key),
   );
-  for (const { key, spot } of rest) {
-    if (unneeded.test(key)) spot?.note('Skep does not need this Traefik label to create routes.');
+  for (const { key, location } of rest) {
+    if (unneeded.test(key)) location?.note('Skep does not need this Traefik label to create routes.');
     else if (key.startsWith('udp.'))
-      spot?.warn('Skep routes do not support UDP. Publish the port under "ports".');
+      location?.warn('Skep routes do not support UDP. Publish the port under "ports".');
     else if (/mid+l?e?l?wares?$/.test(key))
-      spot?.refuse(
+      location?.refuse(
         'Unknown label, which may be intended to restrict access. Use traefik.http.routers.NAME.middlewares, or remove it.',
       );
-    else spot?.warn('This Traefik label is not recognized and is ignored.');
+    else location?.warn('This Traefik label is not recognized and is ignored.');
   }
   const all = [newRouters(labels, 'http'), newRouters(labels, 'tcp'), oldRouters(labels)];
   return {
@@ -78,17 +78,17 @@ export function routersOf(labels: Labels): Found {
   };
 }
 
-const spotOf = (settings: Settings, labels: Labels): Spot =>
-  (find(settings, 'rule') ?? settings[0])?.spot ?? labels.spot;
+const locationOf = (settings: Settings, labels: Labels): Location =>
+  (find(settings, 'rule') ?? settings[0])?.location ?? labels.location;
 
 function newRouters(owner: Labels, protocol: Router['protocol']): Found {
   const defined = [...byName(under(owner.settings, `${protocol}.services`))];
   // Without labels for a backend, Traefik makes one with the name of the service.
   const backends = (defined.length > 0 ? defined : [[owner.name.toLowerCase(), []] as const]).map(
     ([name, own]): Backend => {
-      for (const { key, spot } of own)
+      for (const { key, location } of own)
         if (!key.startsWith('loadbalancer.'))
-          spot?.warn('Skep supports only Traefik services of type "loadbalancer".');
+          location?.warn('Skep supports only Traefik services of type "loadbalancer".');
       return { name: `${protocol} ${name}`, owner, settings: under(own, 'loadbalancer') };
     },
   );
@@ -102,7 +102,7 @@ function newRouters(owner: Labels, protocol: Router['protocol']): Found {
         protocol,
         owner,
         settings,
-        spot: spotOf(settings, owner),
+        location: locationOf(settings, owner),
         parse: parseRule,
         backend,
         inline: [],
@@ -133,7 +133,7 @@ function oldRouters(owner: Labels): Found {
       protocol: 'http',
       owner,
       settings,
-      spot: spotOf([...settings, ...merged], owner),
+      location: locationOf([...settings, ...merged], owner),
       parse: parseOldRule,
       backend: name,
       inline,
@@ -161,14 +161,14 @@ const oldKeys: readonly (readonly [RegExp, string])[] = [
   [/^frontend\./, 'middleware.'],
 ];
 
-function modernised({ key, value, spot }: Setting): Setting[] {
+function modernised({ key, value, location }: Setting): Setting[] {
   const [pattern, instead] = oldKeys.find(([one]) => one.test(key)) ?? [];
   if (pattern === undefined || instead === undefined) return [];
   const modern = key.replace(pattern, instead);
-  if (!/\.custom(request|response)headers$/.test(modern)) return [setting(modern, value, spot)];
+  if (!/\.custom(request|response)headers$/.test(modern)) return [setting(modern, value, location)];
   return value.split('||').map((pair) => {
     const [name, text = ''] = cut(pair, ':');
-    return setting(`${modern}.${name.trim()}`, text, spot);
+    return setting(`${modern}.${name.trim()}`, text, location);
   });
 }
 
@@ -188,19 +188,19 @@ export function reach({ owner, settings }: Backend): Reached | string {
   // A WebSocket begins as HTTP.
   if (!['http', 'ws', 'h2c'].includes(scheme) || find(settings, 'server.url'))
     return `routes connect to a service's port using http or h2c, without TLS. Check loadbalancer.server.${find(settings, 'server.url') ? 'url' : 'scheme'}`;
-  for (const { key, value, spot } of settings) {
+  for (const { key, value, location } of settings) {
     if (honoured.test(key) || (key === 'passhostheader' && isTrue(value))) continue;
     if (key.startsWith('sticky.'))
-      spot?.warn(
+      location?.warn(
         'Skep sets its own session cookie, which expires when the browser closes. Keep only sticky.cookie=true.',
       );
     else if (key.startsWith('healthcheck.'))
-      spot?.warn('Skep uses the service\'s "healthcheck" instead of this Traefik health check.');
+      location?.warn('Skep uses the service\'s "healthcheck" instead of this Traefik health check.');
     else if (key === 'passhostheader' && isFalse(value))
-      spot?.warn("Instances always receive the client's Host header.");
+      location?.warn("Instances always receive the client's Host header.");
     else if (key.startsWith('loadbalancer.'))
-      spot?.note('Skep distributes requests evenly across ready instances.');
-    else spot?.warn('Skep routes do not support this setting, so it is ignored.');
+      location?.note('Skep distributes requests evenly across ready instances.');
+    else location?.warn('Skep routes do not support this setting, so it is ignored.');
   }
   const { expose = [], ports = [] } = owner.service;
   const exposed = distinct([

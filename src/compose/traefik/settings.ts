@@ -1,5 +1,5 @@
 /** Traefik's settings as flat keys with dots, whether they come from labels, flags, variables or files. */
-import { isObject, type Spot } from '../translate/spot.ts';
+import { isObject, type Location } from '../translate/location.ts';
 
 export interface Setting {
   /** In small letters, because Traefik ignores case. */
@@ -8,23 +8,23 @@ export interface Setting {
   readonly written: string;
   readonly value: string;
   /** Absent: it stands in no Compose file of this application. */
-  readonly spot?: Spot | undefined;
+  readonly location?: Location | undefined;
 }
 
 export type Settings = readonly Setting[];
 
-export const setting = (written: string, value: string, spot?: Spot): Setting => ({
+export const setting = (written: string, value: string, location?: Location): Setting => ({
   key: written.toLowerCase(),
   written,
   value: value.trim(),
-  spot,
+  location,
 });
 
 /** The settings at and below a key, without that key. */
 export function under(settings: Settings, key: string): Setting[] {
   return settings
     .filter((one) => one.key === key || one.key.startsWith(`${key}.`))
-    .map((one) => setting(one.written.slice(key.length + 1), one.value, one.spot));
+    .map((one) => setting(one.written.slice(key.length + 1), one.value, one.location));
 }
 
 /** By the first step of their keys, and without it. */
@@ -66,5 +66,5 @@ export function flatten(value: unknown, key = ''): Setting[] {
   return entries.flatMap(([name, inner]) => flatten(inner, key === '' ? name : `${key}.${name}`));
 }
 
-export const settingsOf = (record: Readonly<Record<string, string>>, spot?: Spot): Setting[] =>
-  Object.entries(record).map(([key, value]) => setting(key, value, spot?.at(key)));
+export const settingsOf = (record: Readonly<Record<string, string>>, location?: Location): Setting[] =>
+  Object.entries(record).map(([key, value]) => setting(key, value, location?.at(key)));

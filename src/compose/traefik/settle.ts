@@ -3,7 +3,7 @@ import { anyHost, coversPath, isGuarded, pathKey, type RouteSpec, routeName } fr
 import type { Claim } from './claims.ts';
 import { coversHost } from './rule.ts';
 
-const lineOf = ({ spot: { place } }: Claim): string => `${place.file}:${place.line}`;
+const lineOf = ({ location: { place } }: Claim): string => `${place.file}:${place.line}`;
 const onlyRedirects = ({ scheme, toHttps, route }: Claim): boolean =>
   route.protocol === 'http' && scheme === 'http' && toHttps;
 
@@ -15,9 +15,9 @@ export function settle(all: readonly Claim[]): RouteSpec[] {
       one.scheme === 'unknown' && secured.has(one.route.host) ? { ...one, scheme: 'http' } : one,
   );
   const serving = claims.filter((one) => !onlyRedirects(one));
-  for (const { route, spot } of claims.filter(onlyRedirects)) {
+  for (const { route, location } of claims.filter(onlyRedirects)) {
     if (serving.some((one) => coversHost(route.host ?? '', one.route.host ?? ''))) continue;
-    spot.warn(
+    location.warn(
       'This router only redirects to HTTPS, but there is no matching HTTPS router, so no route is created.',
     );
   }
@@ -43,15 +43,15 @@ function oneOf(claims: readonly Claim[]): Claim[] {
     (a, b) => Number(a.scheme === 'http') - Number(b.scheme === 'http') || b.priority - a.priority,
   );
   if (first === undefined) return [];
-  const { route, spot } = first;
+  const { route, location } = first;
   for (const other of claims.filter((one) => !sameAs(one, first))) {
     const both = `This router and the one at ${lineOf(first)} both match ${routeName(route)}`;
     if (other.scheme === 'http' && first.scheme === 'https')
-      other.spot.warn(`${both}. Plain HTTP is redirected to the HTTPS router.`);
+      other.location.warn(`${both}. Plain HTTP is redirected to the HTTPS router.`);
     else if (other.priority < first.priority)
-      other.spot.warn(`${both}. The other router takes precedence, as in Traefik.`);
+      other.location.warn(`${both}. The other router takes precedence, as in Traefik.`);
     else
-      other.spot.refuse(
+      other.location.refuse(
         `${both}, with different services or settings. Remove one, or give one a higher priority.`,
       );
   }
@@ -63,10 +63,10 @@ function oneOf(claims: readonly Claim[]): Claim[] {
     https = route.users === undefined ? 'both' : 'redirect';
     const how =
       https === 'both' ? 'serves both HTTP and HTTPS' : 'redirects to HTTPS because it is password-protected';
-    if (route.host !== anyHost) spot.note(`Traefik's entry points are not defined, so the route ${how}.`);
+    if (route.host !== anyHost) location.note(`Traefik's entry points are not defined, so the route ${how}.`);
   }
   if (route.host === anyHost && https === 'redirect')
-    spot.warn(
+    location.warn(
       'This route matches any hostname, so it cannot have a TLS certificate and serves plain HTTP. Specify a hostname to use HTTPS.',
     );
   return [
@@ -102,8 +102,8 @@ function compareOrder(a: Claim, b: Claim): void {
   const guardsOf = ({ route }: Claim): string =>
     JSON.stringify([route.users, route.allowFrom, route.forwardAuth]);
   if (isGuarded(loser.route) && guardsOf(loser) !== guardsOf(winner)) {
-    winner.spot.refuse(
+    winner.location.refuse(
       `${text}, and that router restricts access. Give this router the same middlewares, or the same entry points and a higher priority.`,
     );
-  } else winner.spot.warn(`${text}. Skep prefers the most specific hostname, then the longest path.`);
+  } else winner.location.warn(`${text}. Skep prefers the most specific hostname, then the longest path.`);
 }

@@ -5,7 +5,7 @@ import { imagePort, type RouteSpec, routeName } from '../../model/route.ts';
 import type { Finding } from '../read/finding.ts';
 import type { Project, Service } from '../read/project.ts';
 import type { Reading } from '../read/reading.ts';
-import { distinct, isObject, Spot } from '../translate/spot.ts';
+import { distinct, isObject, Location } from '../translate/location.ts';
 import { type Claim, claimsOf } from './claims.ts';
 import { Definitions, type Stored } from './definitions.ts';
 import { withLoginLrp } from './login.ts';
@@ -40,11 +40,12 @@ export const hasTraefikLabels = ({ services }: Project): boolean =>
 export function routingOf(reading: Reading, { files, applications }: Elsewhere): Routing {
   const { project, sources } = reading;
   const findings: Finding[] = [];
-  const top = new Spot(sources, findings);
+  const top = new Location(sources, findings);
   const own = Object.entries(project.services).filter(([, service]) => isTraefik(service));
   const definitions = new Definitions(applications);
   const flags = own.map(([name, service]) => staticSettingsOf(service, top.at('services', name)));
-  for (const { setting, severity, text } of flags.flatMap(staticRemarks)) setting.spot?.say(severity, text);
+  for (const { setting, severity, text } of flags.flatMap(staticRemarks))
+    setting.location?.say(severity, text);
   const statics = flags.map((settings) => [...settings, ...files]);
   for (const [at, settings] of (own.length > 0 ? statics : [files]).entries()) {
     for (const [name, entryPoint] of entryPointsOf(settings, own[at]?.[1])) {
@@ -64,12 +65,12 @@ export function routingOf(reading: Reading, { files, applications }: Elsewhere):
   if (own.length === 0 && files.length === 0 && routes.some(({ trustedProxies }) => trustedProxies))
     noteForeignEntryPoints(top, applications);
   for (const [at, [name, service]] of own.entries()) {
-    const spot = top.at('services', name);
-    spot.note(
+    const location = top.at('services', name);
+    location.note(
       'Skep does not deploy Traefik itself. Its built-in proxy serves the routes, and certificates are obtained automatically.',
     );
     if (files.length === 0 && hasFiles(service, statics[at] ?? [])) {
-      spot.refuse(
+      location.refuse(
         'Traefik uses configuration files that may restrict access to the routes. Add each file with -f.',
       );
     }
@@ -92,7 +93,7 @@ export function routingOf(reading: Reading, { files, applications }: Elsewhere):
   };
 }
 
-function noteForeignEntryPoints(top: Spot, applications: Elsewhere['applications']): void {
+function noteForeignEntryPoints(top: Location, applications: Elsewhere['applications']): void {
   for (const [name, stored] of applications) {
     if (!Object.keys(stored).some((key) => key.endsWith('@entrypoint'))) continue;
     top
@@ -149,22 +150,22 @@ function addMiddlewares(
   }
 }
 
-function labelsOf(project: Project, top: Spot): Labels[] {
+function labelsOf(project: Project, top: Location): Labels[] {
   return Object.entries(project.services).flatMap(([name, service]) =>
     [false, true].flatMap((isOfSwarm) => {
-      const spot = top.at('services', name, ...(isOfSwarm ? ['deploy'] : []), 'labels');
+      const location = top.at('services', name, ...(isOfSwarm ? ['deploy'] : []), 'labels');
       const settings = under(
-        settingsOf((isOfSwarm ? service.deploy : service)?.labels ?? {}, spot),
+        settingsOf((isOfSwarm ? service.deploy : service)?.labels ?? {}, location),
         'traefik',
       );
-      return settings.length === 0 ? [] : { name, service, settings, spot, isOfSwarm };
+      return settings.length === 0 ? [] : { name, service, settings, location, isOfSwarm };
     }),
   );
 }
 
 const maxLabels = 4_000;
 
-function withinLimit(all: Labels[], top: Spot): Labels[] {
+function withinLimit(all: Labels[], top: Location): Labels[] {
   if (all.reduce((sum, { settings }) => sum + settings.length, 0) <= maxLabels) return all;
   return (
     top
@@ -174,13 +175,13 @@ function withinLimit(all: Labels[], top: Spot): Labels[] {
   );
 }
 
-function isEnabled({ settings, spot }: Labels, needsEnable: boolean): boolean {
+function isEnabled({ settings, location }: Labels, needsEnable: boolean): boolean {
   const enable = find(settings, 'enable');
   if (enable === undefined ? !needsEnable : isTrue(enable.value)) return true;
-  if (enable !== undefined && !isFalse(enable.value)) enable.spot?.refuse('This must be true or false.');
+  if (enable !== undefined && !isFalse(enable.value)) enable.location?.refuse('This must be true or false.');
   else if (enable === undefined)
-    spot.warn('These labels require traefik.enable=true, so no route is created.');
-  else if (settings.length > 1) enable.spot?.note('No route is created from the other Traefik labels.');
+    location.warn('These labels require traefik.enable=true, so no route is created.');
+  else if (settings.length > 1) enable.location?.note('No route is created from the other Traefik labels.');
   return false;
 }
 
@@ -194,7 +195,7 @@ function allClaims(enabled: readonly Labels[], project: Project, definitions: De
     const asks =
       isTrue(valueOf(labels.settings, 'enable')) || backends.some(({ settings }) => settings.length > 0);
     if (isUsed || !asks || isTraefik(labels.service)) continue;
-    labels.spot.warn(
+    labels.location.warn(
       'No router points to this service. Unlike Traefik, Skep does not generate a default hostname, so no route is created.',
     );
   }
@@ -203,7 +204,7 @@ function allClaims(enabled: readonly Labels[], project: Project, definitions: De
     claims.push(...claimsOf(router, around));
     if (claims.length > 5 * applicationLimits.routes) {
       return (
-        router.spot.refuse(
+        router.location.refuse(
           `An application can have at most ${applicationLimits.routes} routes. Split the file into multiple applications.`,
         ) ?? []
       );

@@ -41,23 +41,23 @@ export interface Build {
 
 /** Undefined: the cells pull the image. */
 export function buildOf(job: Job, member: Member): Build | undefined {
-  const { name, service, spot } = member;
+  const { name, service, location } = member;
   const { command } = member.extension.build ?? {};
   const { build = command && { context: '.' }, image: given } = service;
   if (build === undefined) return undefined;
   if (isPulled(service))
-    return spot
+    return location
       .at(...(command ? ['x-skep', 'build'] : ['build']))
       .warn(
         'With pull_policy always, Skep pulls the image and never builds it. To build it, remove pull_policy.',
       );
   const image = imageOf(job, name, given);
   if (given && given !== image)
-    spot
+    location
       .at('image')
       .warn(`A build cannot be tagged with a digest, so the image is named ${image}. Remove the digest.`);
   if ((build.platforms?.length ?? 0) > 1)
-    spot
+    location
       .at('build', 'platforms')
       .warn(
         "Skep builds only for the hosts' platform. For a multi-platform image, build it elsewhere and set image.",
@@ -70,14 +70,14 @@ export function buildOf(job: Job, member: Member): Build | undefined {
 }
 
 /** The part of `build` that counts with a command of the file. */
-function forCommand({ spot }: Member, { context, tags, platforms, ...rest }: Section): Section {
+function forCommand({ location }: Member, { context, tags, platforms, ...rest }: Section): Section {
   if (isRemote(context))
-    spot
+    location
       .at('build', 'context')
       .refuse('x-skep.build.command requires a local build context. Clone the repository first.');
   for (const [key, value] of Object.entries(rest)) {
     if (value === undefined || value === 'Dockerfile' || key.startsWith('x-')) continue;
-    spot
+    location
       .at('build', key)
       .warn(
         'This build option is ignored when x-skep.build.command is set. Pass the option to that command instead.',
@@ -86,8 +86,8 @@ function forCommand({ spot }: Member, { context, tags, platforms, ...rest }: Sec
   return { context, ...(tags && { tags }), ...(platforms && { platforms }) };
 }
 
-function commandBuild({ spot }: Member, { context }: Section, command: readonly string[]) {
-  spot
+function commandBuild({ location }: Member, { context }: Section, command: readonly string[]) {
+  location
     .at('x-skep', 'build', 'command')
     .note(
       "When the source files change, 'skep up' asks for confirmation and runs this command on your machine.",
@@ -170,13 +170,13 @@ const flagsOf = (
   );
 
 /** `service:NAME` is a word of Compose, which Docker does not know. */
-function contextsOf(job: Job, { spot }: Member, build: Section): Values {
+function contextsOf(job: Job, { location }: Member, build: Section): Values {
   const named = Object.entries(build.additional_contexts ?? {}).map(([key, place]) => {
     const [, name] = /^service:(.*)/.exec(place) ?? [];
     if (name === undefined) return [key, place] as const;
     const other = job.project.services[name];
     if (other?.build === undefined || isPulled(other))
-      spot
+      location
         .at('build', 'additional_contexts', key)
         .refuse(
           `Service ${name} is not being built. Enable its profile, or specify an image: docker-image://NAME.`,
@@ -186,13 +186,13 @@ function contextsOf(job: Job, { spot }: Member, build: Section): Values {
   return Object.fromEntries(named);
 }
 
-function secretsOf({ project }: Job, { spot }: Member, build: Section) {
+function secretsOf({ project }: Job, { location }: Member, build: Section) {
   const env: Record<string, string> = {};
   const secrets = (build.secrets ?? []).map(({ source, target = source }, at) => {
     const { file, content = '', external } = project.secrets?.[source] ?? {};
     const id = `id=${target.replace(/^\/run\/secrets\//, '')}`;
     if (external)
-      spot
+      location
         .at('build', 'secrets', at)
         .refuse('Cluster secrets are not available to builds. Use a file or an environment variable.');
     if (file !== undefined) return `${id},src=${file}`;

@@ -14,7 +14,7 @@ import {
 import { allMounts, volumeMounts } from '../../model/volume-use.ts';
 import type { Project } from '../read/project.ts';
 import { deviceNameOf } from './container.ts';
-import { distinct, some } from './spot.ts';
+import { distinct, some } from './location.ts';
 
 type Offer = Pick<CellPresence, 'allowed' | 'bindsAddresses' | 'hostMounts' | 'devices'>;
 

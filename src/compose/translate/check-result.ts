@@ -8,8 +8,8 @@ import { howToAllow, rightsOf } from '../../model/container-rights.ts';
 import { usesOf } from '../../model/secret-use.ts';
 import { asUnselected, type Finding } from '../read/finding.ts';
 import type { Job, Member } from './job.ts';
+import { isObject, type Location } from './location.ts';
 import { refuseField } from './origins.ts';
-import { isObject, type Spot } from './spot.ts';
 import type { Volumes } from './volumes.ts';
 
 interface Input {
@@ -66,7 +66,7 @@ function checked(job: Job, volumes: Volumes, input: Input): ApplicationSpec | un
     const member = job.members.find(({ name }) => name === made?.name);
     const volume = section === 'volumes' && typeof at === 'number' ? volumes.list()[at] : undefined;
     if (made && member) refuseService(job, member, made, issue);
-    else if (volume !== undefined) refuseVolume(volume.spot, issue);
+    else if (volume !== undefined) refuseVolume(volume.location, issue);
     // A wrong name of a secret is also wrong in the service that uses it.
     else if (section !== 'secrets' || at === undefined) refuseSection(job, issue);
   }
@@ -115,9 +115,10 @@ function refuseService(
   else refuseField(member, made, issue);
 }
 
-function refuseVolume(spot: Spot, { path: [, , field, inner], message }: z.core.$ZodIssue): void {
-  if (field === 'driver') spot.at(inner === 'options' ? 'driver_opts' : 'driver').refuse(`It ${message}.`);
-  else spot.refuse(`${field === 'fill' ? 'The source' : 'The volume name'} ${message}.`);
+function refuseVolume(location: Location, { path: [, , field, inner], message }: z.core.$ZodIssue): void {
+  if (field === 'driver')
+    location.at(inner === 'options' ? 'driver_opts' : 'driver').refuse(`It ${message}.`);
+  else location.refuse(`${field === 'fill' ? 'The source' : 'The volume name'} ${message}.`);
 }
 
 /** The key of the file, and what is counted. */

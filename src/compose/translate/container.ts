@@ -6,19 +6,19 @@ import { withoutTemplates } from '../../model/templates.ts';
 import type { Path } from '../read/finding.ts';
 import type { DeviceRequest, Service } from '../read/project.ts';
 import type { Fields, Job, Member } from './job.ts';
+import { cut, distinct, type Location, some } from './location.ts';
 import type { Passwords } from './passwords.ts';
-import { cut, distinct, type Spot, some } from './spot.ts';
 import { stepTexts } from './steps.ts';
 
 /** The texts that may hold secrets, and the secrets that they name. */
 export function textFields({ project, extension }: Job, passwords: Passwords, member: Member): Fields {
-  const { service, spot } = member;
+  const { service, location } = member;
   const steps = stepTexts(member, passwords);
   const words = (list: readonly string[] | undefined, ...path: Path): TextPart[][] | undefined =>
-    list?.map((_word, at) => passwords.ofWord(spot.at(...path, at)));
+    list?.map((_word, at) => passwords.ofWord(location.at(...path, at)));
   const { healthcheck: check = {}, environment = {} } = service;
   const env = Object.entries(environment).flatMap(([name, value]) =>
-    value === null ? [] : [{ name, parts: passwords.ofVariable(spot.at('environment', name), value) }],
+    value === null ? [] : [{ name, parts: passwords.ofVariable(location.at('environment', name), value) }],
   );
   const isChecked = check.disable !== true && check.test?.[0] !== 'NONE';
   const args = words(service.command, 'command');
@@ -28,7 +28,7 @@ export function textFields({ project, extension }: Job, passwords: Passwords, me
   const refs = new Set(all.flat().flatMap((part) => (typeof part === 'object' ? part.ref : [])));
   const text = (parts: readonly TextPart[]): string => withReferences(parts, refs);
   if (args?.length === 0 && entrypoint === undefined)
-    spot
+    location
       .at('command')
       .warn(
         "An empty command is ignored, so the image's default command runs. To clear it, also set entrypoint.",
@@ -37,10 +37,10 @@ export function textFields({ project, extension }: Job, passwords: Passwords, me
   const line = (...lists: (TextPart[][] | undefined)[]): string =>
     lists.flatMap((list) => list?.map(text) ?? []).join(' ');
   const start = spellsPassword(line(entrypoint)) ? 'entrypoint' : 'command';
-  notePassword(spot.at(start), line(entrypoint, args));
-  notePassword(spot.at('healthcheck', 'test'), line(test));
+  notePassword(location.at(start), line(entrypoint, args));
+  notePassword(location.at('healthcheck', 'test'), line(test));
   for (const { name, value } of variables)
-    if (!extension.plain.includes(name)) notePassword(spot.at('environment', name), value);
+    if (!extension.plain.includes(name)) notePassword(location.at('environment', name), value);
   return {
     env: variables,
     templates: variables.some(({ value }) => withoutTemplates(value) !== value) || undefined,
@@ -67,9 +67,9 @@ export function textFields({ project, extension }: Job, passwords: Passwords, me
 }
 
 /** It stays in the definition, because a new secret would restart the service of an unchanged file. */
-function notePassword(spot: Spot, text: string): void {
+function notePassword(location: Location, text: string): void {
   if (spellsPassword(text))
-    spot.note(
+    location.note(
       'This value appears to contain a password. It is stored unencrypted and is visible to operators. To make it a secret, move it to .env and use ${NAME} here.',
     );
 }
@@ -79,12 +79,12 @@ const wholeMs = (ms = 0): number | undefined => Math.ceil(ms) || undefined;
 const mebibytes = (bytes = 0): number => Math.max(0, Math.ceil(bytes / 2 ** 20));
 
 /** A service without limits has none, although an LRP has some by default. */
-export function limitFields({ service, spot }: Member): Fields {
+export function limitFields({ service, location }: Member): Fields {
   const { limits, reservations } = service.deploy?.resources ?? {};
   const { cpu_quota: quota = 0, cpu_period: period, cpu_shares: shares = 0 } = service;
   const cores = limits?.cpus ?? service.cpus ?? Math.max(0, quota) / (period || 100_000);
   if (shares > 1_024)
-    spot
+    location
       .at('cpu_shares')
       .warn(
         'CPU shares are capped at the default of 1024. To prioritize this service, lower cpu_shares for the other services.',
@@ -92,7 +92,7 @@ export function limitFields({ service, spot }: Member): Fields {
   return {
     memoryMb: memoryOf(service),
     memoryReservationMb: mebibytes(reservations?.memory ?? service.mem_reservation) || undefined,
-    diskMb: diskOf(service, spot),
+    diskMb: diskOf(service, location),
     cpuMilli: Math.ceil(Math.round(cores * 1e6) / 1e3),
     cpuWeight: shares <= 0 ? 100 : Math.min(100, Math.max(1, Math.round(shares / 10.24))),
     maxPids: Math.max(0, limits?.pids ?? service.pids_limit ?? 0),
@@ -104,15 +104,15 @@ export function limitFields({ service, spot }: Member): Fields {
           : { name, soft: limit.soft, hard: limit.hard },
       ),
     ),
-    ...deviceFields(service, spot),
+    ...deviceFields(service, location),
   };
 }
 
-function diskOf({ storage_opt: options = {} }: Service, spot: Spot): number {
+function diskOf({ storage_opt: options = {} }: Service, location: Location): number {
   const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)([kmgt]?)i?b?$/i.exec(options['size'] ?? '') ?? [];
   for (const name of Object.keys(options))
     if (name !== 'size' || amount === undefined)
-      spot.at('storage_opt', name).warn('This option is ignored. Specify only a size, such as 20G.');
+      location.at('storage_opt', name).warn('This option is ignored. Specify only a size, such as 20G.');
   return mebibytes(Number(amount ?? 0) * 1_024 ** (unit === '' ? 0 : 'kmgt'.indexOf(unit.toLowerCase()) + 1));
 }
 
@@ -122,24 +122,24 @@ export const deviceNameOf = (path: string): string =>
     .replace(/[^a-z\d]+/g, '-')
     .slice(0, 63);
 
-function deviceFields(service: Service, spot: Spot): Fields {
+function deviceFields(service: Service, location: Location): Fields {
   const reserved = service.deploy?.resources?.reservations;
-  const reservedSpot = spot.at('deploy', 'resources', 'reservations');
+  const reservedLocation = location.at('deploy', 'resources', 'reservations');
   const counts = [
-    ...(service.gpus ?? []).map((request, at) => gpusOf(request, spot.at('gpus', at))),
-    ...(reserved?.devices ?? []).map((request, at) => gpusOf(request, reservedSpot.at('devices', at))),
+    ...(service.gpus ?? []).map((request, at) => gpusOf(request, location.at('gpus', at))),
+    ...(reserved?.devices ?? []).map((request, at) => gpusOf(request, reservedLocation.at('devices', at))),
     ...(reserved?.generic_resources ?? []).map(
       ({ discrete_resource_spec: { kind = '', value = 1 } = {} }, at) =>
         /gpu/i.test(kind)
           ? value
-          : reservedSpot
+          : reservedLocation
               .at('generic_resources', at)
               .warn('Only GPUs can be reserved, so this is ignored. To select hosts, use a constraint.'),
     ),
   ];
   const devices = service.devices?.map(({ source, target = source, permissions = 'rwm' }, at) => {
     const name = deviceNameOf(source);
-    const place = spot.at('devices', at);
+    const place = location.at('devices', at);
     if (!/r.*w/.test(permissions))
       place.refuse(
         'Containers always get read-write access to their devices. If that is acceptable, remove the permissions.',
@@ -155,45 +155,46 @@ function deviceFields(service: Service, spot: Spot): Fields {
   };
 }
 
-function gpusOf(request: DeviceRequest, spot: Spot): number | undefined {
+function gpusOf(request: DeviceRequest, location: Location): number | undefined {
   const { capabilities = ['gpu'], count = -1, device_ids: ids = [], driver = '', options = {} } = request;
   if (!capabilities.some((name) => /^(gpu|compute|utility|video|graphics)$/.test(name)))
-    return spot.warn(
+    return location.warn(
       'Only GPUs can be reserved this way, so the service runs without this device. List its path under devices.',
     );
   if (Object.keys(options).length > 0)
-    spot.at('options').warn("These GPU options are ignored. Set them in the host's container engine.");
+    location.at('options').warn("These GPU options are ignored. Set them in the host's container engine.");
   if (!['', 'nvidia', 'amd'].includes(driver))
-    spot.at('driver').warn('The host determines the GPU driver. To select hosts, use a constraint.');
+    location.at('driver').warn('The host determines the GPU driver. To select hosts, use a constraint.');
   if (ids.length > 0)
-    spot
+    location
       .at('device_ids')
       .warn(
         'Specific GPUs cannot be selected. The host assigns one available GPU for each ID listed here. Use "count" instead.',
       );
-  else if (count < 0) spot.warn('Each instance gets one GPU, not all GPUs on the host. For more, set count.');
+  else if (count < 0)
+    location.warn('Each instance gets one GPU, not all GPUs on the host. For more, set count.');
   return ids.length || (count < 0 ? 1 : count);
 }
 
 export function optionFields(member: Member): Fields {
-  const { service, spot } = member;
+  const { service, location } = member;
   const capabilities = (names: readonly string[] = []) =>
     some(distinct(names.map((name) => name.toUpperCase().replace(/^CAP_/, ''))));
   const { driver = 'json-file', options } = service.logging ?? {};
   if (driver === 'none')
-    spot
+    location
       .at('logging', 'driver')
       .warn(
         "The host still retains the latest 30 MB of output for 'skep logs'. To retain less, use the json-file driver with max-size.",
       );
   if (options?.['cache-disabled'] === 'true')
-    spot
+    location
       .at('logging', 'options', 'cache-disabled')
       .warn(
         "The container engine still caches output for 'skep logs'. To reduce the cache size, set cache-max-size.",
       );
   if (service.pid && service.pid !== 'host')
-    spot
+    location
       .at('pid')
       .warn(
         'Containers cannot share a PID namespace, so this one sees only its own processes. To see all host processes, use pid: host.',
@@ -202,7 +203,7 @@ export function optionFields(member: Member): Fields {
   const signal = service.stop_signal?.toUpperCase();
   return {
     dockerDefaults: dockerDefaultsOf(member),
-    pull: pullOf(service, spot),
+    pull: pullOf(service, location),
     privileged: service.privileged ?? false,
     capAdd: capabilities(service.cap_add),
     capDrop: capabilities(service.cap_drop),
@@ -230,12 +231,12 @@ const securityOptionsOf = ({ security_opt: options = [] }: Service): string[] =>
     return `${name}=${value}`;
   });
 
-function dockerDefaultsOf({ service, spot }: Member): Fields['dockerDefaults'] {
+function dockerDefaultsOf({ service, location }: Member): Fields['dockerDefaults'] {
   const unset = Object.entries(service.environment ?? {}).filter(([, value]) => value === null);
   return {
     stdinOpen: service.stdin_open || undefined,
     noNewPrivileges: securityOptionsOf(service).includes(noNewPrivileges) || undefined,
-    swapMb: swapOf(service, spot.at('memswap_limit')),
+    swapMb: swapOf(service, location.at('memswap_limit')),
     unsetEnv: some(unset.map(([name]) => name)),
   };
 }
@@ -244,22 +245,24 @@ const memoryOf = ({ deploy, mem_limit: limit }: Service): number =>
   mebibytes(deploy?.resources?.limits?.memory ?? limit);
 
 /** `memswap_limit` counts memory and swap together. */
-function swapOf(service: Service, spot: Spot): number | undefined {
+function swapOf(service: Service, location: Location): number | undefined {
   const { memswap_limit: total = 0 } = service;
   const memoryMb = memoryOf(service);
   if (total === 0 || (total < 0 && memoryMb === 0)) return undefined;
   if (total < 0) return -1;
   if (memoryMb === 0)
-    return spot.warn('This option has no effect without a memory limit. Set mem_limit as well.');
+    return location.warn('This option has no effect without a memory limit. Set mem_limit as well.');
   if (mebibytes(total) >= memoryMb) return mebibytes(total) - memoryMb;
-  return spot.refuse('This value is the total of memory and swap, so it must be at least the memory limit.');
+  return location.refuse(
+    'This value is the total of memory and swap, so it must be at least the memory limit.',
+  );
 }
 
-function pullOf({ pull_policy: policy = 'missing', build }: Service, spot: Spot): Fields['pull'] {
+function pullOf({ pull_policy: policy = 'missing', build }: Service, location: Location): Fields['pull'] {
   if (policy === 'always' || policy === 'never')
     return build === undefined || policy === 'always' ? policy : undefined;
   if (!['missing', 'if_not_present', 'build'].includes(policy))
-    spot
+    location
       .at('pull_policy')
       .warn("Periodic pulls are not supported. To get a newer image, run 'skep up --pull'.");
   return undefined;

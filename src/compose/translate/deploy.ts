@@ -5,16 +5,16 @@ import { restartLimits } from '../../model/definition.ts';
 import { rolloutAtOnceMax } from '../../model/rollout.ts';
 import type { Service, UpdateConfig } from '../read/project.ts';
 import { type Fields, isGlobal, type Job, type Member, replicasOf } from './job.ts';
-import { some } from './spot.ts';
+import { some } from './location.ts';
 
 const modes = ['replicated', 'global', 'replicated-job', 'global-job'];
 
 export function deployFields(job: Job, member: Member, isSticky: boolean): Fields {
-  const { service, spot, extension } = member;
+  const { service, location, extension } = member;
   if (!modes.includes(service.deploy?.mode ?? 'replicated'))
-    spot.at('deploy', 'mode').refuse(`The mode must be one of ${modes.join(', ')}.`);
+    location.at('deploy', 'mode').refuse(`The mode must be one of ${modes.join(', ')}.`);
   if (isGlobal(service) && replicasOf(service) !== 1)
-    spot
+    location
       .at('deploy', 'replicas')
       .warn(
         'A global service runs one instance on every host, so the replica count is ignored. Remove it, or change the mode.',
@@ -34,11 +34,13 @@ export function deployFields(job: Job, member: Member, isSticky: boolean): Field
 
 /** What happens when an instance ends. */
 function endOf({ members }: Job, member: Member): Pick<Fields, 'completes' | 'restart' | 'noRestart'> {
-  const { name, service, spot } = member;
+  const { name, service, location } = member;
   const { restart, deploy: { mode = '', restart_policy: policy = {} } = {} } = service;
   const condition = policy.condition ?? restart ?? '';
   const place =
-    policy.condition === undefined ? spot.at('restart') : spot.at('deploy', 'restart_policy', 'condition');
+    policy.condition === undefined
+      ? location.at('restart')
+      : location.at('deploy', 'restart_policy', 'condition');
   if (!/^(|no|none|always|any|unless-stopped|on-failure(:\d+)?)$/.test(condition))
     place.refuse(
       '"restart" must be no, always, unless-stopped or on-failure. "deploy.restart_policy.condition" must be none, any or on-failure.',
@@ -72,16 +74,16 @@ export const isOfSwarm = ({ deploy = {} }: Service): boolean =>
  * 0 means the same as no value, as in Docker.
  * @param retries the number after `on-failure:`
  */
-function restartOf({ service, spot }: Member, retries: number): Fields['restart'] {
+function restartOf({ service, location }: Member, retries: number): Fields['restart'] {
   const { delay = 0, max_attempts: attempts = retries, window = 0 } = service.deploy?.restart_policy ?? {};
   const { delayMinMs, days, attempts: most } = restartLimits;
-  const place = spot.at('deploy', 'restart_policy');
+  const place = location.at('deploy', 'restart_policy');
   if (delay > 0 && delay < delayMinMs)
     place.at('delay').warn('This delay is below the minimum, so 1s is used instead. Specify 1s or more.');
   for (const [key, ms] of Object.entries({ delay, window }))
     if (ms > days * 86_400_000) return place.at(key).refuse(`The duration must be at most ${days} days.`);
   if (attempts > most)
-    return (attempts === retries ? spot.at('restart') : place.at('max_attempts')).refuse(
+    return (attempts === retries ? location.at('restart') : place.at('max_attempts')).refuse(
       `The number must be at most ${most}.`,
     );
   if (delay + attempts + window === 0) return undefined;
@@ -105,9 +107,9 @@ function platformOf({ service: { platform, runtime } }: Member) {
   return { ...where, runtime: runtime || undefined };
 }
 
-function placementOf({ service, spot }: Member) {
+function placementOf({ service, location }: Member) {
   const { constraints = [], preferences = [], max_replicas_per_node: most } = service.deploy?.placement ?? {};
-  const place = spot.at('deploy', 'placement');
+  const place = location.at('deploy', 'placement');
   const understood = constraints.filter(
     (text, at) =>
       parseConstraint(text) ?? place.at('constraints', at).refuse(`A constraint must be ${constraintRule}.`),
@@ -133,18 +135,18 @@ const paceOf = ({ parallelism, delay, monitor }: UpdateConfig) => ({
   watchMs: monitor === undefined ? undefined : Math.ceil(monitor),
 });
 
-export function updateOf({ service, spot, extension }: Member): ApplicationService['update'] {
+export function updateOf({ service, location, extension }: Member): ApplicationService['update'] {
   const { update_config: update = {}, rollback_config: back = {} } = service.deploy ?? {};
   const { order, failure_action: action = 'rollback' } = update;
   if (action !== 'rollback')
-    spot
+    location
       .at('deploy', 'update_config', 'failure_action')
       .warn(
         'Failed updates are always rolled back. To inspect a new instance before the update continues, set x-skep.canary.',
       );
   for (const [key, { parallelism = 1 }] of Object.entries({ update_config: update, rollback_config: back }))
     if (Math.min(parallelism || Infinity, replicasOf(service)) > rolloutAtOnceMax)
-      spot
+      location
         .at('deploy', key, 'parallelism')
         .warn(`Skep replaces at most ${rolloutAtOnceMax} instances at once. Lower this value.`);
   const backPace = {
@@ -169,9 +171,9 @@ const conditions = {
 
 /** Without the containers of its own instance. */
 export function dependenciesOf({ project, members }: Job, member: Member): ApplicationService['dependsOn'] {
-  const { service, spot, guid } = member;
+  const { service, location, guid } = member;
   return Object.entries(service.depends_on ?? {}).flatMap(([name, { condition, required, restart }]) => {
-    const place = spot.at('depends_on', name);
+    const place = location.at('depends_on', name);
     if (project.services[name] === undefined)
       return place.note(`${name} is not deployed, so this dependency is ignored.`) ?? [];
     if (members.some((other) => other.name === name && other.guid === guid && (member.main ?? other.main)))

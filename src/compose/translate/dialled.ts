@@ -1,6 +1,6 @@
 /** Finds the ports that services dial without anybody declaring them. Compose opens all ports, and Skep only named ones. */
 import type { Service } from '../read/project.ts';
-import { distinct } from './spot.ts';
+import { distinct } from './location.ts';
 
 const schemePorts = new Map(
   Object.entries({

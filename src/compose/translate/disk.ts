@@ -2,7 +2,7 @@
 import { cleanPath, isBindOption } from '../read/paths.ts';
 import type { Mount, Project, Volume } from '../read/project.ts';
 import type { Reading } from '../read/reading.ts';
-import type { Spot } from './spot.ts';
+import type { Location } from './location.ts';
 
 /** An absent owner or group is root. */
 export interface Access {
@@ -49,7 +49,7 @@ export const deviceOf = ({
 export function localPathOf(
   { volumes = {} }: Project,
   mount: Mount,
-  parts: Spot['parts'],
+  parts: Location['parts'],
 ): string | undefined {
   const { type, source = '' } = mount;
   const device = type === 'volume' ? deviceOf(volumes[source] ?? {}) : undefined;

@@ -17,7 +17,7 @@ import { stepSchema } from '../../model/step.ts';
 import { backupSettingsSchema } from '../../model/volume-backup.ts';
 import type { Path } from '../read/finding.ts';
 import { failoverExtensionSchema } from './failover.ts';
-import { isObject, type Spot } from './spot.ts';
+import { isObject, type Location } from './location.ts';
 
 /**
  * A schema that also takes a short form, which `expand` turns into the whole one.
@@ -204,10 +204,10 @@ export const volumeExtensionSchema = z.strictObject({
 const coverSchema = volumeExtensionSchema.extend({ backup: z.enum(['off', 'on']).optional() });
 
 /** Each form of `backup` has its own schema, so that a finding names the wrong field. */
-export function volumeExtensionOf(volume: { readonly [key: `x-${string}`]: unknown }, spot: Spot) {
+export function volumeExtensionOf(volume: { readonly [key: `x-${string}`]: unknown }, location: Location) {
   const extension = volume['x-skep'];
   const isWord = isObject(extension) && typeof extension['backup'] === 'string';
-  return extensionOf(isWord ? coverSchema : volumeExtensionSchema, volume, spot);
+  return extensionOf(isWord ? coverSchema : volumeExtensionSchema, volume, location);
 }
 
 export const contentExtensionSchema = z.strictObject({
@@ -221,25 +221,25 @@ export const contentExtensionSchema = z.strictObject({
 export function extensionOf<T extends z.ZodType>(
   schema: T,
   owner: { readonly [key: `x-${string}`]: unknown },
-  ownerSpot: Spot,
+  ownerLocation: Location,
 ): z.infer<T> {
-  const spot = ownerSpot.at('x-skep');
-  const { data, error } = schema.safeParse(typed(owner['x-skep'] ?? {}, spot), { error: phrase });
-  for (const issue of error?.issues ?? []) refuseIssue(spot.at(...(issue.path as Path)), issue);
+  const location = ownerLocation.at('x-skep');
+  const { data, error } = schema.safeParse(typed(owner['x-skep'] ?? {}, location), { error: phrase });
+  for (const issue of error?.issues ?? []) refuseIssue(location.at(...(issue.path as Path)), issue);
   return data ?? schema.parse({});
 }
 
-export function refuseIssue(spot: Spot, issue: z.core.$ZodIssue): void {
+export function refuseIssue(location: Location, issue: z.core.$ZodIssue): void {
   // If only one of several forms has the right type, its mistakes are those to name.
   const [meant, other] = (issue.code === 'invalid_union' ? issue.errors : []).filter((all) =>
     all.every(({ path, code }) => path.length > 0 || code === 'unrecognized_keys'),
   );
   if (meant !== undefined && other === undefined) {
-    for (const inner of meant) refuseIssue(spot.at(...(inner.path as Path)), inner);
+    for (const inner of meant) refuseIssue(location.at(...(inner.path as Path)), inner);
     return;
   }
-  if (issue.code !== 'unrecognized_keys') return spot.refuse(`It ${rulesOf(issue).join(', or it ')}.`);
-  for (const key of issue.keys) spot.at(key).refuse(unknownKeyText(key));
+  if (issue.code !== 'unrecognized_keys') return location.refuse(`It ${rulesOf(issue).join(', or it ')}.`);
+  for (const key of issue.keys) location.at(key).refuse(unknownKeyText(key));
 }
 
 function unknownKeyText(key: string): string {
@@ -267,10 +267,12 @@ function rulesOf(issue: z.core.$ZodIssue): string[] {
 }
 
 /** A variable always gives text, also in `port: ${PORT}`. */
-function typed(value: unknown, spot: Spot): unknown {
-  if (Array.isArray(value)) return value.map((item, at) => typed(item, spot.at(at)));
+function typed(value: unknown, location: Location): unknown {
+  if (Array.isArray(value)) return value.map((item, at) => typed(item, location.at(at)));
   if (isObject(value))
-    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, typed(item, spot.at(key))]));
+    return Object.fromEntries(
+      Object.entries(value).map(([key, item]) => [key, typed(item, location.at(key))]),
+    );
   const isTyped = typeof value === 'string' && /^(-?(0|[1-9]\d{0,14})|true|false)$/.test(value);
-  return isTyped && spot.parts.some(({ variable }) => variable) ? JSON.parse(value) : value;
+  return isTyped && location.parts.some(({ variable }) => variable) ? JSON.parse(value) : value;
 }

@@ -10,8 +10,8 @@ import { isOfSwarm } from './deploy.ts';
 import type { DiskItem } from './disk.ts';
 import { contentExtensionSchema, extensionOf } from './extension.ts';
 import type { Job, Member } from './job.ts';
+import type { Location } from './location.ts';
 import type { Passwords } from './passwords.ts';
-import type { Spot } from './spot.ts';
 
 export interface Carried {
   readonly kind: SecretKind;
@@ -33,7 +33,7 @@ const holdsKeys = (path: string, text: string): boolean => keyName.test(path) ||
  */
 export function carry(
   { contents }: Job,
-  spot: Spot,
+  location: Location,
   {
     path,
     item,
@@ -41,13 +41,13 @@ export function carry(
     isSecret,
   }: { path: string; item: DiskItem; preferredName: string; isSecret?: boolean },
 ): Carried | undefined {
-  if (item.kind === 'missing') return spot.refuse(`${path} does not exist.`);
-  if (item.kind === 'unreadable') return spot.refuse(`Cannot read ${path}: ${item.why}.`);
+  if (item.kind === 'missing') return location.refuse(`${path} does not exist.`);
+  if (item.kind === 'unreadable') return location.refuse(`Cannot read ${path}: ${item.why}.`);
   const hasKeyFile = item.kind === 'folder' && item.names?.some((name) => keyName.test(name));
   const kind = isSecret || hasKeyFile || holdsKeys(path, item.text) ? 'secret' : 'file';
   if (item.kind === 'folder') {
     if ('why' in item.packed)
-      return spot.refuse(
+      return location.refuse(
         `${path} cannot be uploaded with the application: ${item.packed.why}. Mount it read-write so that it becomes a volume, or add it to the image.`,
       );
     return {
@@ -57,7 +57,7 @@ export function carry(
     };
   }
   if (item.base64 === undefined)
-    return spot.refuse(
+    return location.refuse(
       `${path} is larger than ${secretMaxBytes / 1_024} KiB, so it cannot be uploaded with the application. Mount its directory read-write, or add it to the image.`,
     );
   const name = contents.add(kind, preferredName, item.base64);
@@ -71,22 +71,22 @@ const octalOf = (mode: number): string => `0${(mode & 0o777).toString(8).padStar
 function asInSwarm(
   { uid: _uid, gid: _gid, mode, ...content }: SecretUse,
   use: FileUse,
-  spot: Spot,
+  location: Location,
 ): SecretUse {
   const had = Number.parseInt(mode ?? '444', 8);
   if ((had & 0o004) === 0 && use.mode === undefined)
-    spot.note(
+    location.note(
       'With "deploy", the mode defaults to 0444, as in Swarm. To override it, set uid, gid and mode here.',
     );
   return { ...content, mode: had & 0o100 ? '0555' : undefined };
 }
 
 /** The secrets and configs of a service. */
-export function namedFilesOf(job: Job, passwords: Passwords, { service, spot }: Member): Carried[] {
+export function namedFilesOf(job: Job, passwords: Passwords, { service, location }: Member): Carried[] {
   return (['secrets', 'configs'] as const).flatMap((section) =>
     (service[section] ?? []).flatMap((use, at) => {
       const declared = job.project[section]?.[use.source];
-      const place = spot.at(section, at);
+      const place = location.at(section, at);
       const content = declared && contentOf(job, passwords, section, use.source, declared);
       if (content === undefined) return [];
       const { target = use.source } = use;
@@ -101,12 +101,12 @@ export function namedFilesOf(job: Job, passwords: Passwords, { service, spot }: 
 }
 
 /** Gives the files of `x-skep.reload` their signals. */
-export function withSignals(carried: readonly Carried[], { extension, spot }: Member): Carried[] {
+export function withSignals(carried: readonly Carried[], { extension, location }: Member): Carried[] {
   const signals = new Map<string, SecretUse['signal']>();
   const files = carried.flatMap(({ use }) => (use.folder ? [] : (use.path ?? [])));
   for (const [written, signal] of Object.entries(extension.reload)) {
     const path = cleanPath(written);
-    const place = spot.at('x-skep', 'reload', written);
+    const place = location.at('x-skep', 'reload', written);
     if (files.includes(path)) signals.set(path, signal);
     else if (carried.some(({ use }) => use.folder && `${path}/`.startsWith(`${use.path}/`)))
       place.refuse(
@@ -123,24 +123,26 @@ export function withSignals(carried: readonly Carried[], { extension, spot }: Me
   });
 }
 
-function ownerOf({ uid, gid, mode }: FileUse, spot: Spot, content: SecretUse): Partial<SecretUse> {
+function ownerOf({ uid, gid, mode }: FileUse, location: Location, content: SecretUse): Partial<SecretUse> {
   const number = (id: string | undefined, key: string) =>
     id === undefined || id === ''
       ? undefined
       : /^\d+$/.test(id)
         ? Number(id)
-        : spot.at(key).refuse('This must be a number.');
+        : location.at(key).refuse('This must be a number.');
   const owner = { uid: number(uid, 'uid') ?? content.uid, gid: number(gid, 'gid') ?? content.gid };
   if (content.folder) {
     if (mode !== undefined)
-      spot.at('mode').warn('Files in a mounted directory keep their own permissions. Set them with chmod.');
+      location
+        .at('mode')
+        .warn('Files in a mounted directory keep their own permissions. Set them with chmod.');
     return owner;
   }
   // With an owner, Skep's default would shut out all others.
   if (mode === undefined) return { ...owner, mode: content.mode ?? ((uid ?? gid) && '0444') };
   const octal = octalOf(mode);
   if (mode > 0o777)
-    spot.at('mode').warn(`The resulting file mode is ${octal}. Octal modes start with 0, as in 0555.`);
+    location.at('mode').warn(`The resulting file mode is ${octal}. Octal modes start with 0, as in 0555.`);
   return { ...owner, mode: octal };
 }
 
@@ -152,44 +154,44 @@ function contentOf(
   declared: Config,
 ): Carried | undefined {
   const { contents, project, disk } = job;
-  const spot = job.top.at(section, key);
-  const { stored = false, folder } = extensionOf(contentExtensionSchema, declared, spot);
+  const location = job.top.at(section, key);
+  const { stored = false, folder } = extensionOf(contentExtensionSchema, declared, location);
   const { name, external, file, environment, content } = declared;
   const kind = section === 'secrets' ? 'secret' : 'file';
   if (external) return { kind, use: { name: contents.keep(kind, name, stored), folder }, text: '' };
   const preferredName = name.startsWith(`${project.name}_`) ? name.slice(project.name.length + 1) : name;
-  if (preferredName === name) spot.at('name').note(`Its name in the cluster is ${project.name}_${name}.`);
+  if (preferredName === name) location.at('name').note(`Its name in the cluster is ${project.name}_${name}.`);
   if (file !== undefined) {
     const path = cleanPath(file);
     const item = disk.get(path) ?? { kind: 'missing' };
-    return carry(job, spot.at('file'), { path, item, preferredName, isSecret: kind === 'secret' });
+    return carry(job, location.at('file'), { path, item, preferredName, isSecret: kind === 'secret' });
   }
   if (content === undefined)
     return environment === undefined
-      ? spot.refuse('Specify file, content, environment or external: true.')
-      : spot.at('environment').refuse(`The variable ${environment} is not set.`);
-  const { parts } = spot.at('content');
+      ? location.refuse('Specify file, content, environment or external: true.')
+      : location.at('environment').refuse(`The variable ${environment} is not set.`);
+  const { parts } = location.at('content');
   if (
     parts.some(({ variable }) => variable?.from === 'unset' && job.extension.stored.includes(variable.name))
   )
-    return spot
+    return location
       .at('content')
       .refuse(
         'Secrets stored in the cluster are interpolated only in environment variables, commands and health checks. To use this variable here, set it in .env or in the shell.',
       );
   const isSecret = kind === 'secret' || environment !== undefined || holdsKeys('', content);
   const secretParts = parts.filter((part) => passwords.isSecret(part));
-  if (!isSecret) noteMasking(spot.at('content'), secretParts);
+  if (!isSecret) noteMasking(location.at('content'), secretParts);
   const real = isSecret || secretParts.length > 0 ? 'secret' : 'file';
   return { kind: real, use: { name: contents.add(real, preferredName, base64Of(content)) }, text: content };
 }
 
 /** Masking comes as a surprise if none of the config's variables looks like a password. */
-function noteMasking(spot: Spot, parts: Spot['parts']): void {
+function noteMasking(location: Location, parts: Location['parts']): void {
   if (parts.length === 0 || parts.some(({ variable, text }) => holdsPassword(variable?.name ?? '', text)))
     return;
   const names = [...new Set(parts.flatMap(({ variable }) => variable?.name ?? []))];
-  spot.note(
+  location.note(
     `This config uses variables, so it is stored as a secret and its lines are masked in logs. If it is not sensitive, add ${someOf(names, 5)} to x-skep.plain.`,
   );
 }

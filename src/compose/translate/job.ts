@@ -4,11 +4,11 @@ import type { Project, Service } from '../read/project.ts';
 import type { Contents } from './contents.ts';
 import type { Disk } from './disk.ts';
 import type { ProjectExtension, ServiceExtension } from './extension.ts';
-import type { Spot } from './spot.ts';
+import type { Location } from './location.ts';
 
 export interface Job {
   readonly project: Project;
-  readonly top: Spot;
+  readonly top: Location;
   readonly extension: ProjectExtension;
   readonly disk: Disk;
   readonly contents: Contents;
@@ -23,7 +23,7 @@ export interface Member {
   /** The service whose network it shares, as a sidecar. */
   readonly main?: Member | undefined;
   readonly service: Service;
-  readonly spot: Spot;
+  readonly location: Location;
   readonly extension: ServiceExtension;
 }
 

@@ -6,7 +6,7 @@ import { fileItem, lineOf, translated } from '../../../test/kit/applications/com
 import { noSharedCompose, readTexts, sharedCompose } from '../../../test/kit/applications/compose-files.ts';
 import { because } from '../../../test/kit/skips.ts';
 import { keyTable } from './keys.ts';
-import { isObject, walk } from './spot.ts';
+import { isObject, walk } from './location.ts';
 import { translate } from './translate.ts';
 
 interface Schema {

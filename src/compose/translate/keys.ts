@@ -6,7 +6,7 @@ import { nearest } from '../../base/core/words.ts';
 import type { Finding } from '../read/finding.ts';
 import { type Earlier } from './directory-names.ts';
 import type { Job } from './job.ts';
-import { isObject, type Spot, walk } from './spot.ts';
+import { isObject, type Location, walk } from './location.ts';
 
 /** `a.{b,c} d` gives `a.b`, `a.c` and `d`. */
 const spelled = (text: string): string[] =>
@@ -310,11 +310,11 @@ export function reportKeys({ project, top }: Job, { mesh }: Earlier): void {
   });
 }
 
-function reportEncrypted(spot: Spot, mesh: Earlier['mesh']): void {
+function reportEncrypted(location: Location, mesh: Earlier['mesh']): void {
   const rule = 'Traffic between hosts is encrypted only if the cluster uses a WireGuard mesh network.';
-  if (mesh === 'unasked') spot.warn(`${rule} To check your cluster, run 'skep up --plan'.`);
+  if (mesh === 'unasked') location.warn(`${rule} To check your cluster, run 'skep up --plan'.`);
   else if (mesh !== true)
-    spot.refuse(
+    location.refuse(
       `${rule} Create a mesh cluster with 'skep host add --mesh', or connect the hosts over a VPN and remove this option.`,
     );
 }

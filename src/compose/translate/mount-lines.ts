@@ -2,12 +2,12 @@
 import { cleanPath } from '../read/paths.ts';
 import type { Mount } from '../read/project.ts';
 import type { Job, Member } from './job.ts';
-import type { Spot } from './spot.ts';
+import type { Location } from './location.ts';
 
 export interface Line {
   readonly owner: Member;
   readonly mount: Mount;
-  readonly spot: Spot;
+  readonly location: Location;
   /** Another service names the owner in `volumes_from`. */
   readonly isLent: boolean;
 }
@@ -30,12 +30,12 @@ export function mountLines({ members }: Job): (member: Member) => Lines {
     // A later line wins over an earlier one with the same target.
     const lines = new Map<string, Line>();
     known.set(owner, lines);
-    const { service, spot, name } = owner;
+    const { service, location, name } = owner;
     for (const [at, text] of (service.volumes_from ?? []).entries()) {
       const [from = '', mode] = lenderOf(text);
       const other = byName.get(from);
       if (other === undefined)
-        spot.at('volumes_from', at).refuse('volumes_from must refer to a service in this file.');
+        location.at('volumes_from', at).refuse('volumes_from must refer to a service in this file.');
       for (const [path, line] of other === undefined ? [] : linesOf(other))
         lines.set(path, mode === 'ro' ? { ...line, mount: { ...line.mount, read_only: true } } : line);
     }
@@ -43,7 +43,7 @@ export function mountLines({ members }: Job): (member: Member) => Lines {
       lines.set(cleanPath(mount.target), {
         owner,
         mount,
-        spot: spot.at('volumes', at),
+        location: location.at('volumes', at),
         isLent: lent.has(name),
       });
     return lines;

@@ -8,8 +8,8 @@ import type { Mount } from '../read/project.ts';
 import { localPathOf } from './disk.ts';
 import { type Carried, carry } from './files.ts';
 import { isGlobal, type Job, type Member, replicasOf } from './job.ts';
+import { cut } from './location.ts';
 import type { Line, Lines } from './mount-lines.ts';
-import { cut } from './spot.ts';
 import type { Volumes } from './volumes.ts';
 
 export interface Mounted {
@@ -30,20 +30,20 @@ export function mountsOf(job: Job, volumes: Volumes, member: Member, lines: Line
   }
   for (const [path, line] of lines) {
     const { type, tmpfs: { size, mode } = {}, read_only: readOnly } = line.mount;
-    const local = localPathOf(job.project, line.mount, line.spot.at('source').parts);
+    const local = localPathOf(job.project, line.mount, line.location.at('source').parts);
     if (local !== undefined) addLocal(job, volumes, { ...line, local }, path, mounted);
     else if (type === 'volume') addVolume(volumes, line, path, mounted);
     else if (type === 'bind') addHost(volumes, line.mount.source ?? '', line, path, mounted);
     else if (type === 'tmpfs') {
       const options = [size && `size=${size}`, mode && `mode=${mode.toString(8)}`, readOnly && 'ro'];
       mounted.tmpfs.push({ path, options: options.filter(Boolean).join(',') || undefined });
-    } else line.spot.at('type').refuse(`Mount type ${type} is not supported. Use volume, bind or tmpfs.`);
+    } else line.location.at('type').refuse(`Mount type ${type} is not supported. Use volume, bind or tmpfs.`);
   }
   return mounted;
 }
 
 function addVolume(volumes: Volumes, line: Line, path: string, mounted: Mounted): void {
-  const { owner, mount, spot, isLent } = line;
+  const { owner, mount, location, isLent } = line;
   const { nocopy, subpath } = mount.volume ?? {};
   const common = {
     kind: 'volume',
@@ -56,16 +56,16 @@ function addVolume(volumes: Volumes, line: Line, path: string, mounted: Mounted)
     // Docker gives each container its own, unless another service borrows it.
     mounted.mounts.push({
       ...common,
-      volume: volumes.unnamed(owner, path, spot),
+      volume: volumes.unnamed(owner, path, location),
       each: !isLent || undefined,
     });
     return;
   }
-  const declared = volumes.declared(mount.source, owner, spot);
+  const declared = volumes.declared(mount.source, owner, location);
   if ('host' in declared) return addHost(volumes, `${declared.host}/${subpath ?? ''}`, line, path, mounted);
   if ('tmpfs' in declared) {
     mounted.tmpfs.push({ path, options: declared.tmpfs || undefined });
-    return spot.warn(
+    return location.warn(
       'Each instance gets its own tmpfs, which is not shared. To share files, remove driver_opts.',
     );
   }
@@ -74,16 +74,16 @@ function addVolume(volumes: Volumes, line: Line, path: string, mounted: Mounted)
 }
 
 /** In Swarm each node has a local volume of its own. Instances that never share a node rely on that. */
-function isOnePerCell({ owner: { service }, spot }: Line, name: string): boolean {
+function isOnePerCell({ owner: { service }, location }: Line, name: string): boolean {
   const isApart = service.deploy?.placement?.max_replicas_per_node === 1;
   if (isGlobal(service) || isApart) {
-    spot.note(
+    location.note(
       `Each instance gets its own volume, as in Swarm: ${name}.${isGlobal(service) ? 'HOST' : 'INDEX'}.`,
     );
     return true;
   }
   if (replicasOf(service) > 1)
-    spot.note(
+    location.note(
       `All instances share ${name}, so they run on the same host. For one volume per instance, set x-skep: {each: true} on the volume.`,
     );
   return false;
@@ -98,17 +98,17 @@ function addLocal(
   path: string,
   mounted: Mounted,
 ): void {
-  const { mount, spot, local } = line;
+  const { mount, location, local } = line;
   const item = job.disk.get(local) ?? { kind: 'missing' };
-  if (item.kind === 'unreadable') return spot.refuse(`Cannot read ${local}: ${item.why}.`);
+  if (item.kind === 'unreadable') return location.refuse(`Cannot read ${local}: ${item.why}.`);
   if (item.kind === 'missing') {
-    if (!createsPath(mount)) return spot.refuse(`${local} does not exist. Create it, or fix the path.`);
+    if (!createsPath(mount)) return location.refuse(`${local} does not exist. Create it, or fix the path.`);
     if (mount.read_only || /[^./]\.(?!d$)\w{1,6}$/.test(local))
-      spot.warn(
+      location.warn(
         `${local} does not exist, so an empty directory is mounted at ${path}, as in Docker. Create it, or fix the path.`,
       );
   }
-  const held = volumes.holding(local, spot);
+  const held = volumes.holding(local, location);
   if (held !== undefined) {
     // A large one holds data and logs, which name ports by chance.
     if (item.kind === 'folder' && 'base64' in item.packed) mounted.texts.push(item.text);
@@ -123,11 +123,11 @@ function addLocal(
   } else if (item.kind === 'missing') {
     mounted.tmpfs.push({ path, options: 'ro' });
   } else {
-    const carried = carry(job, spot, { path: local, item, preferredName: slugOf(local) });
+    const carried = carry(job, location, { path: local, item, preferredName: slugOf(local) });
     if (carried === undefined) return;
     mounted.carried.push({ ...carried, use: { ...carried.use, path } });
     if (!mount.read_only)
-      spot.warn(
+      location.warn(
         `${local} is uploaded with the application and mounted read-only. If the container needs to write to it, move the file into its own directory and mount that. Otherwise, add :ro.`,
       );
   }
@@ -136,19 +136,19 @@ function addLocal(
 function addHost(
   volumes: Volumes,
   given: string,
-  { owner, mount, spot }: Line,
+  { owner, mount, location }: Line,
   path: string,
   mounted: Mounted,
 ): void {
   if (given.startsWith('~'))
-    return spot.refuse(
+    return location.refuse(
       '~/ expands only to your own home directory, and only if HOME is set. Use an absolute path.',
     );
   const source = cleanPath(given);
-  const held = volumes.replacing(source, spot);
+  const held = volumes.replacing(source, location);
   if (held !== undefined) {
     if (isGlobal(owner.service))
-      return spot.refuse(
+      return location.refuse(
         `A global service uses ${source} on every host, so a single volume cannot replace that path. Use a named volume.`,
       );
     const noCopy = mount.type === 'bind' || mount.volume?.nocopy || undefined;
@@ -171,11 +171,11 @@ function addHost(
   const isData = !mount.read_only && !isSystem && !isGlobal(owner.service);
   mounted.isSticky ||= isData;
   if (/^\/(var\/)?run(\/docker\.sock)?$/.test(source))
-    spot.warn(
+    location.warn(
       `The Docker socket exposes only containers on the same host. Unlike in Swarm, it cannot be used to manage the cluster. On the service's hosts, ${hint}.`,
     );
   else if (hint !== undefined)
-    spot.note(
+    location.note(
       `${source} is a bind mount: ${hint} on the host.${isData ? ' Each instance stays on the host where it first ran, because its data is stored there.' : ''}`,
     );
 }

@@ -1,33 +1,33 @@
 /** The names of services, their networks, and who may reach whom. */
-import { withoutDockerParts } from '../../api/services/network-names.ts';
+import { withoutDockerParts } from '../../api/networking/network-names.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import { serviceNameSchema } from '../../model/service.ts';
 import { withoutTemplates } from '../../model/templates.ts';
 import type { Project, Service } from '../read/project.ts';
 import { textsOf } from './dialled.ts';
 import { type Fields, isGlobal, type Job, type Member, replicasOf } from './job.ts';
+import { cut, distinct, type Location, some } from './location.ts';
 import { sharesNetwork, sidecarsOf } from './sidecars.ts';
-import { cut, distinct, type Spot, some } from './spot.ts';
 
 /** A stack has no `network_mode`. It names Docker's own network `host` or `none` as an external one. */
-export function withNetworkMode({ networks }: Project, service: Service, spot: Spot): Service {
+export function withNetworkMode({ networks }: Project, service: Service, location: Location): Service {
   const keys = networksOf(service);
   const mode = keys
     .map((key) => networks?.[key])
     .find((one) => one?.external && (one.name === 'host' || one.name === 'none'))?.name;
   if (mode === undefined) return service;
   if (keys.length > 1)
-    spot
+    location
       .at('networks')
       .refuse(`A service on Docker's ${mode} network cannot join other networks. Remove the other networks.`);
   return { ...service, networks: {}, network_mode: mode };
 }
 
-function noteSharedAliases({ service: { networks = {} }, spot }: Member): void {
+function noteSharedAliases({ service: { networks = {} }, location }: Member): void {
   const lists = Object.values(networks).map((use) => use?.aliases ?? []);
   const partial = lists.flat().find((alias) => lists.some((list) => !list.includes(alias)));
   if (partial !== undefined)
-    spot
+    location
       .at('networks')
       .note(
         `Unlike in Compose, the alias ${partial} also resolves on the service's other networks in this application.`,
@@ -41,18 +41,22 @@ function noteSharedAliases({ service: { networks = {} }, spot }: Member): void {
 export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Member> {
   const { members } = job;
   const owners = new Map<string, Member>();
-  const claim = (given: string | undefined, named: Member | undefined, spot: Spot | undefined): void => {
+  const claim = (
+    given: string | undefined,
+    named: Member | undefined,
+    location: Location | undefined,
+  ): void => {
     const member = named?.main ?? named;
     if (given === undefined || member === undefined) return;
     const name = given.toLowerCase();
     const other = owners.get(name);
     if (!serviceNameSchema.safeParse(name).success)
-      spot?.warn(
+      location?.warn(
         `${given} is not a valid hostname, so it will not resolve to this service. Choose another name.`,
       );
     else if (other === undefined) owners.set(name, member);
     else if (other !== member)
-      spot?.warn(
+      location?.warn(
         `${name} is already used by service ${other.name}, and resolves only to that service. Rename one of them.`,
       );
   };
@@ -61,22 +65,22 @@ export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Mem
   for (const member of members.toSorted((a, b) => Number(Boolean(a.main)) - Number(Boolean(b.main)))) {
     const twin = members.find((other) => guidOf(other).toLowerCase() === guidOf(member).toLowerCase());
     if (twin !== member)
-      member.spot.refuse(`The name is too similar to service ${twin?.name}. Rename one of them.`);
-    else claim(member.name, member, member.spot);
+      member.location.refuse(`The name is too similar to service ${twin?.name}. Rename one of them.`);
+    else claim(member.name, member, member.location);
   }
   for (const member of members) {
-    const { service, spot } = member;
+    const { service, location } = member;
     for (const [network, use] of Object.entries(service.networks ?? {}))
       for (const [at, alias] of (use?.aliases ?? []).entries())
-        claim(alias, member, spot.at('networks', network, 'aliases', at));
+        claim(alias, member, location.at('networks', network, 'aliases', at));
     noteSharedAliases(member);
-    claim(service.container_name, member, spot.at('container_name'));
+    claim(service.container_name, member, location.at('container_name'));
     for (const [at, link] of (service.links ?? []).entries()) {
       const [name, alias] = cut(link, ':');
       claim(
         alias,
         members.find((other) => other.name === name),
-        spot.at('links', at),
+        location.at('links', at),
       );
     }
     claim(guidOf(member), member, undefined);
@@ -84,9 +88,9 @@ export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Mem
   for (const member of members) {
     const { hostname = '' } = member.service;
     if (withoutTemplates(hostname) === hostname)
-      claim(hostname || undefined, member, member.spot.at('hostname'));
+      claim(hostname || undefined, member, member.location.at('hostname'));
     else
-      member.spot
+      member.location
         .at('hostname')
         .warn(
           `Other services cannot resolve this service's instances by this name. Use 0.${member.name}, 1.${member.name} and so on.`,
@@ -96,7 +100,7 @@ export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Mem
   for (const [name, member] of owners)
     for (const key of networksOf(member.service).filter((one) => one !== 'default' && !isShared(job, one))) {
       const long = `${name}.${job.project.name}_${key}`.toLowerCase();
-      if (dotted.has(long)) claim(long, member, member.spot.at('networks', key));
+      if (dotted.has(long)) claim(long, member, member.location.at('networks', key));
     }
   return owners;
 }
@@ -117,14 +121,14 @@ export function ownerOf(
 
 /** Compose answers a name with the address of each container. Swarm has one address for the service, as Skep does. */
 export function noteOneAddress({ members }: Job): void {
-  const { name, service, spot } =
+  const { name, service, location } =
     members.find(
       (one) =>
         !isGlobal(one.service) &&
         replicasOf(one.service) > 1 &&
         one.service.deploy?.endpoint_mode === undefined,
     ) ?? {};
-  spot
+  location
     ?.at(...(service?.deploy?.replicas === undefined ? ['scale'] : ['deploy', 'replicas']))
     .note(
       `Each service has one virtual IP that routes to any ready instance. For individual addresses, look up tasks.${name} or set deploy.endpoint_mode: dnsrr.`,
@@ -189,17 +193,17 @@ export function networkFields(
   names: readonly string[],
   dialsDotted: boolean,
 ): Fields {
-  const { service, spot } = member;
+  const { service, location } = member;
   const { network_mode: mode = 'default', dns_opt: options = [], deploy } = service;
   const networkMode = mode === 'host' || mode === 'none' ? mode : undefined;
   if (networkMode === undefined && mode !== 'default' && mode !== 'bridge' && !sharesNetwork(mode))
-    spot
+    location
       .at('network_mode')
       .refuse(
         'network_mode must be host, none, bridge or service:NAME. To join another network, use "networks".',
       );
   if (!['vip', 'dnsrr'].includes(deploy?.endpoint_mode ?? 'vip'))
-    spot.at('deploy', 'endpoint_mode').refuse('This must be vip or dnsrr.');
+    location.at('deploy', 'endpoint_mode').refuse('This must be vip or dnsrr.');
   const hosts = (service.extra_hosts ?? []).map((line) => {
     const [host, address = ''] = cut(line, '=');
     return { name: host, address: address.replace(/^\[|\]$/g, '') };
@@ -215,10 +219,10 @@ export function networkFields(
     .map((name) => ({ name, address: 'self' }));
   const needsDots = dialsDotted && !options.some((option) => option.startsWith('ndots:'));
   if (networkMode === undefined && (service.dns ?? []).filter((one) => one !== '127.0.0.11').length > 2)
-    spot.at('dns').warn("Docker uses up to three DNS servers, including Skep's. Specify at most two.");
+    location.at('dns').warn("Docker uses up to three DNS servers, including Skep's. Specify at most two.");
   const innerNetworks = networkMode === undefined ? innerNetworksOf(job, member) : undefined;
   if (isOnBridge(service) && innerNetworks !== undefined && some(service.links))
-    spot
+    location
       .at('links')
       .warn(
         'With network_mode: bridge, this service cannot reach other services. Put them on the same network instead.',
@@ -241,13 +245,13 @@ const gossips =
   /(^|\/)(consul|nomad|serf|cassandra|scylla|hazelcast|cockroach|redis-cluster|mariadb-galera)(:|@|$)/;
 
 /** The address of a container is valid only on its host. */
-export function warnOfOwnAddress({ service, spot }: Member): void {
+export function warnOfOwnAddress({ service, location }: Member): void {
   const asksForIt = textsOf(service).some((text) =>
     /hostname -[iI]\b|\bGet(Private|Interface)IP\b|--cluster-enabled[ =]yes/.test(text),
   );
   const key = gossips.test(service.image ?? '') ? ['image'] : asksForIt ? [] : undefined;
   if (key === undefined) return;
-  spot
+  location
     .at(...key)
     .warn(
       'This service appears to advertise its container IP, which other hosts cannot reach. Configure it to advertise a name such as 0.SERVICE, or use network_mode: host.',

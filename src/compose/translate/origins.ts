@@ -4,7 +4,7 @@ import type { Path } from '../read/finding.ts';
 import { cleanPath } from '../read/paths.ts';
 import { refuseIssue } from './extension.ts';
 import type { Member } from './job.ts';
-import { isObject } from './spot.ts';
+import { isObject } from './location.ts';
 
 const limits = 'deploy.resources.limits';
 const reserved = 'deploy.resources.reservations';
@@ -78,23 +78,24 @@ const snakeCase = (field: string): string =>
 
 /** @param made the service as the translation has made it */
 export function refuseField(member: Member, made: unknown, issue: z.core.$ZodIssue): void {
-  const { service, spot, extension } = member;
+  const { service, location, extension } = member;
   const whole = issue.path.slice(2) as Path;
   const path = whole[0] === 'lrp' ? whole.slice(1) : whole;
-  if (`${path[0]}` in extension.lrp) return refuseIssue(spot.at('x-skep', 'lrp', ...path), issue);
+  if (`${path[0]}` in extension.lrp) return refuseIssue(location.at('x-skep', 'lrp', ...path), issue);
   const cut = path.findIndex((step) => typeof step === 'number');
   const fields = (cut < 0 ? path : path.slice(0, cut)).map(String);
   const keys = keysOf(fields).filter((key) => valueAt(service, key) !== undefined);
   const rule = ruleOf(issue, fields.at(-1) ?? '');
   const [first = []] = keys;
-  if (cut < 0) return spot.at(...first).refuse(`${keys.length === 0 ? 'The service name' : 'It'} ${rule}.`);
+  if (cut < 0)
+    return location.at(...first).refuse(`${keys.length === 0 ? 'The service name' : 'It'} ${rule}.`);
   const entry = valueAt(made, whole.slice(0, whole.length - path.length + cut + 1));
   const label = isObject(entry) ? (entry['path'] ?? entry['name'] ?? entry['port']) : entry;
   // The words of a command may hold a password, and keep their places.
   if (/^(args|entrypoint|test)$/.test(fields.at(-1) ?? ''))
-    return spot.at(...first, ...path.slice(cut, cut + 1)).refuse(`It ${rule}.`);
+    return location.at(...first, ...path.slice(cut, cut + 1)).refuse(`It ${rule}.`);
   const found = keys.flatMap((key) => stepsTo(valueAt(service, key), label).map((step) => [...key, step]));
-  const place = spot.at(...(found[0] ?? first));
+  const place = location.at(...(found[0] ?? first));
   if (fields[0] === 'securityOpt' && String(label).startsWith('seccomp=')) return place.refuse(noProfile);
   const part = parts[`${path[cut + 1]}`];
   const subject =

@@ -5,7 +5,7 @@ import type { Path } from '../read/finding.ts';
 import type { Part } from '../read/reading.ts';
 import { base64Of } from './contents.ts';
 import type { Job } from './job.ts';
-import { type Spot, walk } from './spot.ts';
+import { type Location, walk } from './location.ts';
 
 /** Where the cell fills secrets in, or where the text does not go into a definition. */
 function mayHoldSecrets(path: Path): boolean {
@@ -35,9 +35,9 @@ export class Passwords {
       if (typeof value !== 'object') this.#look(job.top.at(...path));
       return true;
     });
-    for (const { name, service, spot } of job.members) {
+    for (const { name, service, location } of job.members) {
       for (const [key, value] of Object.entries(service.environment ?? {})) {
-        const isSpelled = value !== null && this.#isSpelledPassword(spot.at('environment', key), value);
+        const isSpelled = value !== null && this.#isSpelledPassword(location.at('environment', key), value);
         // A plain word may mean something else in a command, as `postgres` does.
         if (isSpelled && /^(?![a-z]+$|\d+$).{6,}/is.test(value) && !this.#spelled.has(value))
           this.#spelled.set(value, `${name}_${key}`);
@@ -45,8 +45,8 @@ export class Passwords {
     }
   }
 
-  #look(spot: Spot): void {
-    for (const part of spot.parts) {
+  #look(location: Location): void {
+    for (const part of location.parts) {
       const { variable, text } = part;
       // No new value may take the name of a secret that stays.
       if (variable !== undefined && this.#isKept(part))
@@ -55,9 +55,9 @@ export class Passwords {
       const { name } = variable;
       const isGuarded = holdsPassword(name, text);
       if (isGuarded) this.#hidden.set(text, name);
-      if (mayHoldSecrets(spot.path)) continue;
+      if (mayHoldSecrets(location.path)) continue;
       if (isGuarded || this.#isKept(part))
-        spot.refuse(
+        location.refuse(
           `\${${name}} looks like a password, and would be stored in plaintext here. If that is acceptable, add ${name} to x-skep.plain.`,
         );
       else this.#plain.add(name);
@@ -77,10 +77,10 @@ export class Passwords {
     this.#job.extension.stored.includes(variable.name);
 
   /** A variable named like a password, with at least a piece of its value in the file. */
-  #isSpelledPassword(spot: Spot, value: string): boolean {
-    const key = `${spot.path.at(-1)}`;
+  #isSpelledPassword(location: Location, value: string): boolean {
+    const key = `${location.path.at(-1)}`;
     if (!isPassword(key, value) || this.#job.extension.plain.includes(key)) return false;
-    const { parts } = spot;
+    const { parts } = location;
     if (parts.some(({ variable }) => this.#job.extension.stored.includes(variable?.name ?? ''))) return false;
     return parts.some(
       (part) => part.text !== '' && !this.isSecret(part) && !this.#plain.has(part.variable?.name ?? ''),
@@ -88,18 +88,20 @@ export class Passwords {
   }
 
   /** The value of a variable of a service. */
-  ofVariable(spot: Spot, value: string): TextPart[] {
-    const [, service, , key] = spot.path;
-    if (this.#job.extension.plain.includes(`${key}`)) return this.#partsOf(spot, (text) => [text]);
-    if (this.#isSpelledPassword(spot, value)) return [this.#store(`${service}_${key}`, value, true)];
-    return this.#partsOf(spot, (text) => this.#withoutPasswords(text, `${service}_${key}`));
+  ofVariable(location: Location, value: string): TextPart[] {
+    const [, service, , key] = location.path;
+    if (this.#job.extension.plain.includes(`${key}`)) return this.#partsOf(location, (text) => [text]);
+    if (this.#isSpelledPassword(location, value)) return [this.#store(`${service}_${key}`, value, true)];
+    return this.#partsOf(location, (text) => this.#withoutPasswords(text, `${service}_${key}`));
   }
 
   /** A word of a command or a check. */
-  ofWord(spot: Spot): TextPart[] {
-    const [, service, key, inner] = spot.path;
+  ofWord(location: Location): TextPart[] {
+    const [, service, key, inner] = location.path;
     const isStep = key === 'x-skep' && (inner === 'setup' || inner === 'main');
-    return this.#partsOf(spot, (text) => this.#withoutPasswords(text, `${service}_${isStep ? inner : key}`));
+    return this.#partsOf(location, (text) =>
+      this.#withoutPasswords(text, `${service}_${isStep ? inner : key}`),
+    );
   }
 
   #withoutPasswords(text: string, request: string): TextPart[] {
@@ -113,10 +115,10 @@ export class Passwords {
     });
   }
 
-  #partsOf(spot: Spot, ofText: (text: string) => TextPart[]): TextPart[] {
+  #partsOf(location: Location, ofText: (text: string) => TextPart[]): TextPart[] {
     const result: TextPart[] = [];
     let plain = '';
-    for (const part of spot.parts) {
+    for (const part of location.parts) {
       if (part.variable === undefined || !this.isSecret(part)) {
         plain += part.text;
         continue;
@@ -124,7 +126,9 @@ export class Passwords {
       const { name, from, whole } = part.variable;
       // Two env files may give one name two values.
       const file =
-        from === 'env_file' ? spot.place.file.replace(/^.*\/|^\.env$/g, '').replace(/^\.(env$)?/, '') : '';
+        from === 'env_file'
+          ? location.place.file.replace(/^.*\/|^\.env$/g, '').replace(/^\.(env$)?/, '')
+          : '';
       const request = `${file && `${file}_`}${name}${whole ? '' : '_part'}`;
       result.push(...ofText(plain), this.#store(request, this.#isKept(part) ? undefined : part.text, false));
       plain = '';

@@ -4,7 +4,7 @@ import { chosenPorts, isChosen, whyReserved } from '../../model/reserved-ports.t
 import type { ExposedPort, PublishedPort } from '../../model/service.ts';
 import type { Port } from '../read/project.ts';
 import type { Fields, Member } from './job.ts';
-import { cut, distinct, type Spot } from './spot.ts';
+import { cut, distinct, type Location } from './location.ts';
 
 export interface Ports {
   readonly ports: number[];
@@ -23,10 +23,10 @@ export type Taken = Map<string, { readonly name: string; readonly isEverywhere: 
 
 /** @param isInternal all its networks are internal, so Docker would publish nothing */
 export function portsOf(member: Member, isInternal: boolean, taken: Taken): Ports {
-  const { service, spot } = member;
+  const { service, location } = member;
   const all = noPorts();
   for (const [at, text] of (service.expose ?? []).entries())
-    all.expose.push(...exposedBy(text, spot.at('expose', at)));
+    all.expose.push(...exposedBy(text, location.at('expose', at)));
   for (const { place, ports } of rangesOf(member)) {
     const protocol = ports[0]?.protocol;
     if (protocol !== 'tcp' && protocol !== 'udp') {
@@ -55,10 +55,10 @@ export function portsOf(member: Member, isInternal: boolean, taken: Taken): Port
 }
 
 /** The reader makes an entry of each port of a range. This puts them together again. */
-function rangesOf({ service, spot }: Member): { readonly place: Spot; readonly ports: Port[] }[] {
-  const ranges: { readonly place: Spot; readonly ports: Port[] }[] = [];
+function rangesOf({ service, location }: Member): { readonly place: Location; readonly ports: Port[] }[] {
+  const ranges: { readonly place: Location; readonly ports: Port[] }[] = [];
   for (const [at, port] of (service.ports ?? []).entries()) {
-    const place = spot.at('ports', at);
+    const place = location.at('ports', at);
     const range = ranges.at(-1);
     const last = range?.ports.at(-1);
     const isNext =
@@ -74,10 +74,10 @@ function rangesOf({ service, spot }: Member): { readonly place: Spot; readonly p
 
 const noPorts = (): Ports => ({ ports: [], fixedPorts: [], publish: [], expose: [] });
 
-function withinLimits({ service, spot }: Member, all: Ports): Ports {
+function withinLimits({ service, location }: Member, all: Ports): Ports {
   const kind = (Object.keys(most) as (keyof Ports)[]).find((one) => all[one].length > most[one]);
   if (kind === undefined || service.network_mode === 'none') return all;
-  const place = spot.at(service.ports === undefined ? 'expose' : 'ports');
+  const place = location.at(service.ports === undefined ? 'expose' : 'ports');
   if (service.network_mode === 'host') {
     // Half leaves room for the ports that other services dial.
     const named = most.expose / 2;
@@ -93,16 +93,17 @@ function withinLimits({ service, spot }: Member, all: Ports): Ports {
   return noPorts();
 }
 
-function exposedBy(text: string, spot: Spot): ExposedPort[] {
+function exposedBy(text: string, location: Location): ExposedPort[] {
   const [, from, to = from, protocol = 'tcp'] =
     /^(\d+)(?:-(\d+))?(?:\/(tcp|udp))?$/.exec(text.toLowerCase()) ?? [];
   const count = Number(to) - Number(from) + 1;
   if (!(count >= 1))
-    return spot.refuse('Expected a port such as 80 or 53/udp, or a range such as 8000-8010.') ?? [];
+    return location.refuse('Expected a port such as 80 or 53/udp, or a range such as 8000-8010.') ?? [];
   if (count > most.expose)
     return (
-      spot.refuse(`This defines ${count} ports, but the limit is ${most.expose} per service. ${hostWay}`) ??
-      []
+      location.refuse(
+        `This defines ${count} ports, but the limit is ${most.expose} per service. ${hostWay}`,
+      ) ?? []
     );
   return Array.from({ length: count }, (_none, at) => ({
     port: Number(from) + at,
@@ -113,7 +114,7 @@ function exposedBy(text: string, spot: Spot): ExposedPort[] {
 /** Returns whether the port answers on the hosts. */
 function addPort(
   port: Port & Pick<ExposedPort, 'protocol'>,
-  spot: Spot,
+  location: Location,
   { name, service }: Member,
   all: Ports,
   taken: Taken,
@@ -121,45 +122,49 @@ function addPort(
   const { target: containerPort, protocol, published = '', host_ip: address = '', mode } = port;
   const hostOnly = address === '127.0.0.1' || undefined;
   if (address === '::' || address === '::1')
-    return spot.warn(
+    return location.warn(
       "Ports are published only on IPv4, so this one is ignored. For IPv6, use a TCP route: see 'skep route add'.",
     );
   const [first, last] = cut(published, '-');
   const hostPort = Number(first);
   if (!hostOnly && address !== '' && address !== '0.0.0.0')
-    return spot.refuse(oneAddress(address, { hostPort: hostPort || containerPort, containerPort, protocol }));
+    return location.refuse(
+      oneAddress(address, { hostPort: hostPort || containerPort, containerPort, protocol }),
+    );
   if (hostPort === 0) {
     if (protocol === 'tcp' && !hostOnly) return all.ports.push(containerPort) > 0;
     const line = `${hostOnly ? '127.0.0.1:' : ''}${containerPort}:${containerPort}/${protocol}`;
-    return spot.warn(
+    return location.warn(
       `This port is not published, because host ports are assigned automatically only for TCP on all interfaces. It is still reachable by service name. To publish it, specify a host port, as in "${line}".`,
     );
   }
   const isSeveral = Number(service.deploy?.replicas ?? service.scale ?? 1) > 1;
   if (last !== undefined && isSeveral)
-    spot.warn(
+    location.warn(
       `All instances share port ${hostPort}, the first in the range. For one port per instance, specify only "${containerPort}".`,
     );
   else if (last !== undefined)
-    spot.note(`The service is published on port ${hostPort}, the first in the range.`);
+    location.note(`The service is published on port ${hostPort}, the first in the range.`);
   if (hostOnly && protocol === 'udp')
-    spot.warn(
+    location.warn(
       'UDP ports cannot be published on 127.0.0.1. Processes on the host can connect using the service name instead.',
     );
   // Games and others have their ports in the range from which cells draw. On one host, as in Compose, they still work.
   const isDrawable = isChosen(hostPort) && mode !== 'host' && !hostOnly;
   if (isDrawable && !all.fixedPorts.some((one) => isChosen(one.hostPort)))
-    sayOnlyThere(spot, service, isSeveral);
+    sayOnlyThere(location, service, isSeveral);
   const isEverywhere = (mode !== 'host' && !isDrawable) || hostOnly === true;
   const reserved = isEverywhere ? whyReserved(hostPort, hostOnly) : undefined;
   if (reserved !== undefined)
-    return spot.refuse(`Port ${hostPort} cannot be published: ${reserved}. Choose another one.`);
+    return location.refuse(`Port ${hostPort} cannot be published: ${reserved}. Choose another one.`);
   const other = taken.get(`${hostPort}/${protocol}`);
   if (other !== undefined && other.name !== name && (other.isEverywhere || isEverywhere))
-    return spot.refuse(`Port ${hostPort} is already published by service ${other.name}. Choose another one.`);
+    return location.refuse(
+      `Port ${hostPort} is already published by service ${other.name}. Choose another one.`,
+    );
   taken.set(`${hostPort}/${protocol}`, { name, isEverywhere });
   if (hostOnly && protocol === 'tcp')
-    spot.note(
+    location.note(
       'On hosts without systemd, the agent proxies this port, so it is unavailable while the agent restarts.',
     );
   if (isEverywhere) all.publish.push({ hostPort, containerPort, protocol, hostOnly });
@@ -168,12 +173,12 @@ function addPort(
 }
 
 /** Compose publishes a port on one host too. A stack expects it on all, and so do several instances. */
-function sayOnlyThere(spot: Spot, { deploy = {} }: Member['service'], isSeveral: boolean): void {
+function sayOnlyThere(location: Location, { deploy = {} }: Member['service'], isSeveral: boolean): void {
   const text = `Ports ${chosenPorts.from} to ${chosenPorts.to} are published only on the host running the instance. Each host can run at most one instance.`;
   const isOfStack = deploy.mode !== 'global' && Object.keys(deploy).some((key) => key !== 'resources');
   if (isSeveral || isOfStack)
-    spot.warn(`${text} Choose another port to publish on all hosts, or set mode: host.`);
-  else spot.note(text);
+    location.warn(`${text} Choose another port to publish on all hosts, or set mode: host.`);
+  else location.note(text);
 }
 
 function oneAddress(address: string, { hostPort, containerPort, protocol }: PublishedPort): string {

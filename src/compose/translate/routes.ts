@@ -3,8 +3,8 @@ import { refuseHash, refuseLargeHeaders, refuseUseless } from '../../api/routes/
 import { anyHost, applicationRouteSchema, imagePort, type RouteSpec, routeName } from '../../model/route.ts';
 import { refuseIssue } from './extension.ts';
 import type { Member } from './job.ts';
+import { distinct, type Location } from './location.ts';
 import type { Ports } from './ports.ts';
-import { distinct, type Spot } from './spot.ts';
 
 const nameForm = /^(?:https?:\/\/)?([^:/]*)(?::(\d+)|(\/.*))?$/;
 
@@ -17,11 +17,11 @@ function tcpPorts({ ports, expose, publish, fixedPorts }: Ports): number[] {
 }
 
 /** A service of this file exposes the port that the edge asks. */
-function loginOf({ service, ...login }: Login, services: Services, spot: Spot): object | undefined {
+function loginOf({ service, ...login }: Login, services: Services, location: Location): object | undefined {
   const own = services.find(({ member }) => member.name === service || member.guid === login.guid);
   own?.ports.expose.push({ port: login.port, protocol: 'tcp' });
   if (own !== undefined || service === undefined) return { guid: own?.member.guid, ...login };
-  spot
+  location
     .at('forwardAuth', 'service')
     .refuse(
       'This service is not defined in the file. To refer to a service defined elsewhere in the cluster, use "guid: NAME".',
@@ -36,23 +36,23 @@ export function routesOf(services: Services): RouteSpec[] {
   const declared = services.map((one) => ({ ...one, known: tcpPorts(one.ports) }));
   for (const { member, ports, known } of declared) {
     for (const [at, { name, port: given, weight, ...settings }] of member.extension.routes.entries()) {
-      const spot = member.spot.at('x-skep', 'routes', at);
+      const location = member.location.at('x-skep', 'routes', at);
       const port = given ?? (known.length > 1 ? undefined : (known[0] ?? imagePort));
       const [, host, listen, path = ''] = nameForm.exec(name) ?? [];
       if (host === undefined || (host === '' && listen === undefined)) {
-        spot.refuse(
+        location.refuse(
           'Expected shop.example.com or shop.example.com/api. For TCP, use :5432 or db.example.com:443.',
         );
         continue;
       }
       if (port === imagePort && member.main !== undefined) {
-        spot.refuse(
+        location.refuse(
           'The service shares its ports with other services, so the route must specify a port. Add expose: [PORT].',
         );
         continue;
       }
       if (port === undefined) {
-        spot.refuse(
+        location.refuse(
           `The service has ${known.length} ports, so the route must specify one: {name: ${name}, port: ${known[0]}}.`,
         );
         continue;
@@ -61,16 +61,16 @@ export function routesOf(services: Services): RouteSpec[] {
         ...(listen !== undefined && { protocol: 'tcp', listen: Number(listen), https: 'off' }),
         ...(host === anyHost && { https: 'off' }),
         ...settings,
-        ...(settings.forwardAuth && { forwardAuth: loginOf(settings.forwardAuth, services, spot) }),
+        ...(settings.forwardAuth && { forwardAuth: loginOf(settings.forwardAuth, services, location) }),
         ...(host !== '' && { host: host.toLowerCase() }),
         path: path.replace(/\/+$/, ''),
         targets: [{ guid: member.guid, port, weight }],
       });
-      for (const issue of error?.issues ?? []) refuseIssue(spot, issue);
+      for (const issue of error?.issues ?? []) refuseIssue(location, issue);
       if (route === undefined) continue;
-      spot.check(() => refuseUseless(route));
-      spot.check(() => refuseLargeHeaders(route));
-      spot.check(() => route.users?.forEach(refuseHash));
+      location.check(() => refuseUseless(route));
+      location.check(() => refuseLargeHeaders(route));
+      location.check(() => route.users?.forEach(refuseHash));
       if (port !== imagePort) ports.expose.push({ port, protocol: 'tcp' });
       const { targets: others, ...before } = routes.get(routeName(route)) ?? route;
       const { targets, ...now } = route;
@@ -79,7 +79,7 @@ export function routesOf(services: Services): RouteSpec[] {
         JSON.stringify(before) !== JSON.stringify(now) ||
         others.some(({ guid }) => guid === member.guid)
       )
-        spot.refuse(
+        location.refuse(
           `${others[0]?.guid} also uses this route. Services can share a route only if its settings are identical.`,
         );
       else routes.set(routeName(route), { ...route, targets: [...others, ...targets] });

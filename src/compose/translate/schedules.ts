@@ -7,16 +7,16 @@ import { type ServiceSchedule, scheduleNameOf } from '../../model/application-sc
 import { spellsPassword } from '../../model/passwords.ts';
 import { isLineInOneWord, scheduleNameSchema } from '../../model/schedule.ts';
 import type { Job, Member } from './job.ts';
+import type { Location } from './location.ts';
 import type { Passwords } from './passwords.ts';
-import type { Spot } from './spot.ts';
 
 const jobLabel =
   /^((ofelia|chadburn)\.job-.*\.schedule|swarm\.cronjob\.schedule|deck-chores\..*\.(cron|interval))$/;
 
-function warnOfJobLabels({ service, spot }: Member): void {
+function warnOfJobLabels({ service, location }: Member): void {
   for (const [labels, place] of [
-    [service.labels, spot.at('labels')],
-    [service.deploy?.labels, spot.at('deploy', 'labels')],
+    [service.labels, location.at('labels')],
+    [service.deploy?.labels, location.at('deploy', 'labels')],
   ] as const)
     for (const key of Object.keys(labels ?? {}).filter((one) => jobLabel.test(one)))
       place
@@ -27,11 +27,11 @@ function warnOfJobLabels({ service, spot }: Member): void {
 }
 
 export function schedulesOf(job: Job, member: Member, passwords: Passwords): ServiceSchedule[] {
-  const { spot, extension, main } = member;
+  const { location, extension, main } = member;
   warnOfJobLabels(member);
   const guid = lrpNameOf(job.project.name, member.name);
   return Object.entries(extension.schedules).flatMap(([name, schedule]) => {
-    const place = spot.at('x-skep', 'schedules', name);
+    const place = location.at('x-skep', 'schedules', name);
     const { error } = scheduleNameSchema.safeParse(scheduleNameOf(guid, name));
     if (error !== undefined || name === '')
       return (
@@ -73,7 +73,7 @@ export function schedulesOf(job: Job, member: Member, passwords: Passwords): Ser
   });
 }
 
-function checkTimes(place: Spot, { cron, timeZone }: Pick<ServiceSchedule, 'cron' | 'timeZone'>): void {
+function checkTimes(place: Location, { cron, timeZone }: Pick<ServiceSchedule, 'cron' | 'timeZone'>): void {
   try {
     if (nextRun({ schedule: cron, timeZone }, 0) === undefined)
       place.at('cron').refuse('This schedule would never run.');

@@ -5,7 +5,7 @@ import { sidecarsMax } from '../../model/sidecar-use.ts';
 import type { Path } from '../read/finding.ts';
 import { dependenciesOf } from './deploy.ts';
 import { isGlobal, type Job, type Member, replicasOf } from './job.ts';
-import { isObject, some } from './spot.ts';
+import { isObject, some } from './location.ts';
 
 type Dependency = ApplicationService['dependsOn'][number];
 
@@ -19,7 +19,7 @@ export function withMains(members: readonly Member[]): Member[] {
         mode === `service:${name}` || (own && mode === `container:${own}`),
     );
   return members.map((member) => {
-    const place = member.spot.at('network_mode');
+    const place = member.location.at('network_mode');
     const chain = [member];
     for (let last = member; sharesNetwork(last.service.network_mode); chain.push(last)) {
       const other = next(last);
@@ -66,8 +66,8 @@ const waitsForMain = (member: Member): boolean => member.main !== undefined && w
 
 /** @param lrp what the service would be as an LRP of its own */
 export function sidecarOf(member: Member, lrp: Readonly<Record<string, unknown>>, all: readonly Member[]) {
-  const { name, main = member, spot } = member;
-  const place = spot.at('network_mode');
+  const { name, main = member, location } = member;
+  const place = location.at('network_mode');
   if (all.indexOf(member) === sidecarsMax)
     place.refuse(
       `At most ${sidecarsMax} services can share the network of ${main.name}. Point network_mode in the remaining services to a different service.`,
@@ -77,7 +77,7 @@ export function sidecarOf(member: Member, lrp: Readonly<Record<string, unknown>>
   );
   warnOfSharedKeys(member, main, lrp);
   for (const field of stepFields.filter((one) => lrp[one] !== undefined))
-    spot
+    location
       .at('x-skep', ...(field in member.extension.lrp ? ['lrp'] : []), field)
       .refuse(
         `Sidecars do not support setup or action steps. Move the steps into the sidecar's image or command, or run them in ${main.name} and share a volume.`,
@@ -99,7 +99,7 @@ const sharedKeys =
   );
 
 function warnOfSharedKeys(
-  { service, spot, extension }: Member,
+  { service, location, extension }: Member,
   main: Member,
   lrp: Readonly<Record<string, unknown>>,
 ): void {
@@ -111,7 +111,7 @@ function warnOfSharedKeys(
   for (const key of [...sharedKeys, ...ofLrp.map((field) => `x-skep.lrp.${field}`)]) {
     const path = key.split('.');
     if (![undefined, textAt(main.service, path)].includes(textAt(service, path)))
-      spot
+      location
         .at(...path)
         .warn(
           `Sidecars inherit this setting from their main service, ${main.name}, so it is ignored here. Set it on the main service.`,
@@ -120,14 +120,14 @@ function warnOfSharedKeys(
   const count = service.deploy?.replicas === undefined ? ['scale'] : ['deploy', 'replicas'];
   const isOwnCount = replicasOf(service) !== 1 && replicasOf(service) !== replicasOf(main.service);
   if (isOwnCount || (isGlobal(service) && !isGlobal(main.service)))
-    spot
+    location
       .at(...(isOwnCount ? count : ['deploy', 'mode']))
       .warn(`One sidecar runs in each instance of ${main.name}. Set the replica count on that service.`);
   const isOwnPolicy =
     lrp['noRestart'] === true ||
     (lrp['completes'] === 'must' ? !lrp['restart'] : lrp['restart'] !== undefined);
   if (isOwnPolicy)
-    spot
+    location
       .at(
         ...(service.deploy?.restart_policy
           ? ['deploy', 'restart_policy']
@@ -139,7 +139,7 @@ function warnOfSharedKeys(
         `If this sidecar fails, it restarts together with ${main.name}, using that service's restart policy. To run only once, it must exit with status 0.`,
       );
   if (extension.watchImage !== undefined)
-    spot
+    location
       .at('x-skep', 'watchImage')
       .warn(
         "Only the main container's image is checked for updates. To update this sidecar's image, run 'skep up --pull'.",
@@ -166,7 +166,7 @@ export function dependenciesByService(job: Job): Map<string, Dependency[]> {
       waits.set(name, merged(before, { ...asked, service: main?.name ?? asked.service, condition }));
       if ((main ?? member.main) === undefined || !isCircle()) continue;
       waits.set(name, before);
-      member.spot
+      member.location
         .at('depends_on', asked.service)
         .warn(
           `This sidecar starts with its main service, so waiting for ${asked.service} would deadlock. The dependency is ignored; make the application retry until ${asked.service} responds.`,

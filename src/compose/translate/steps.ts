@@ -28,14 +28,14 @@ function withTexts(step: Step, path: Path, textAt: TextAt): Step {
 }
 
 /** The parts of all their texts, and the fields once all references of the service are known. */
-export function stepTexts({ extension, spot }: Member, passwords: Passwords) {
+export function stepTexts({ extension, location }: Member, passwords: Passwords) {
   const parts = new Map<string, TextPart[]>();
   const fieldsBy = (textAt: TextAt): Fields => ({
     ...(extension.setup && { setup: withTexts(extension.setup, ['setup'], textAt) }),
     ...(extension.main && { main: withTexts(extension.main, ['main'], textAt) }),
   });
   fieldsBy((path, text) => {
-    const place = spot.at('x-skep', ...path);
+    const place = location.at('x-skep', ...path);
     // A number of YAML has no parts.
     parts.set(path.join(), place.parts.length === 0 ? [text] : passwords.ofWord(place));
     return text;

@@ -18,6 +18,7 @@ import { failoverOf } from './failover.ts';
 import { type Carried, namedFilesOf, withSignals } from './files.ts';
 import { type Fields, type Job, type Member, replicasOf } from './job.ts';
 import { reportKeys } from './keys.ts';
+import { distinct, isObject, Location, some } from './location.ts';
 import { mountLines } from './mount-lines.ts';
 import { type Mounted, mountsOf } from './mounts.ts';
 import {
@@ -35,7 +36,6 @@ import { type Ports, portsOf, type Taken } from './ports.ts';
 import { routesOf } from './routes.ts';
 import { schedulesOf } from './schedules.ts';
 import { dependenciesByService, sidecarOf, sidecarsOf, withMains } from './sidecars.ts';
-import { distinct, isObject, Spot, some } from './spot.ts';
 import { Volumes } from './volumes.ts';
 
 export interface Translation {
@@ -65,16 +65,16 @@ export function translate(
   earlier: Earlier = { volumes: [] },
 ): Translation {
   const findings: Finding[] = [];
-  const top = new Spot(sources, findings);
+  const top = new Location(sources, findings);
 
   const declared = Object.entries(project.services).map(([name, service]): Member => {
-    const spot = top.at('services', name);
-    const extension = extensionOf(serviceExtensionSchema, service, spot);
+    const location = top.at('services', name);
+    const extension = extensionOf(serviceExtensionSchema, service, location);
     return {
       name,
       guid: lrpNameOf(project.name, name),
-      service: withNetworkMode(project, service, spot),
-      spot,
+      service: withNetworkMode(project, service, location),
+      location,
       extension,
     };
   });
@@ -285,7 +285,7 @@ function lrpOf(job: Job, { member, build, text, mounted, carried }: Draft): Fiel
   );
   const duplicate = paths.find((path, index) => paths.indexOf(path) !== index);
   if (duplicate !== undefined)
-    member.spot.refuse(`Duplicate mount point ${duplicate}. Remove one of the mounts.`);
+    member.location.refuse(`Duplicate mount point ${duplicate}. Remove one of the mounts.`);
 
   return {
     guid: member.guid,

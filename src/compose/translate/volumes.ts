@@ -12,7 +12,7 @@ import { deviceOf, localPathOf } from './disk.ts';
 import { type BackupExtension, volumeExtensionOf } from './extension.ts';
 import { failoverOf } from './failover.ts';
 import type { Job, Member } from './job.ts';
-import type { Spot } from './spot.ts';
+import type { Location } from './location.ts';
 
 /** How services mount a declared volume. */
 export type Declared =
@@ -25,7 +25,7 @@ const perService = /\{\{\s*\.Service\.Name\s*\}\}/g;
 
 export class Volumes {
   readonly #job: Job;
-  readonly #all = new Map<string, { readonly volume: ApplicationVolume; readonly spot: Spot }>();
+  readonly #all = new Map<string, { readonly volume: ApplicationVolume; readonly location: Location }>();
   readonly #declared = new Map<string, Declared>();
   /** The directories that become volumes. None lies inside another. */
   readonly #directories: readonly Directory[];
@@ -42,26 +42,26 @@ export class Volumes {
   }
 
   /** A name with a template needs no declaration. One with the name of the service is a volume for each service. */
-  declared(key: string, { name: service }: Member, spot: Spot): Declared {
+  declared(key: string, { name: service }: Member, location: Location): Declared {
     const { project, top } = this.#job;
     const known = this.#declared.get(key) ?? this.#declared.get(`${key} ${service}`);
     if (known !== undefined) return known;
     const volume = project.volumes?.[key];
     const name = (volume?.name ?? `${project.name}_${key}`).replace(perService, `${project.name}_${service}`);
-    const declared = this.#declare({ ...volume, name }, volume ? top.at('volumes', key) : spot);
+    const declared = this.#declare({ ...volume, name }, volume ? top.at('volumes', key) : location);
     this.#declared.set(`${key} ${service}`, declared);
     return declared;
   }
 
-  #declare(volume: Volume, spot: Spot): Declared {
-    const { each, backup, failover, ...settings } = volumeExtensionOf(volume, spot);
+  #declare(volume: Volume, location: Location): Declared {
+    const { each, backup, failover, ...settings } = volumeExtensionOf(volume, location);
     const { driver = 'local', driver_opts: options = {}, external } = volume;
     const { type = '', o = '' } = options;
     if (driver === 'local' && type === 'tmpfs') return { tmpfs: o };
     const device = deviceOf(volume);
-    if (device === '') spot.at('driver_opts').refuse('A bind mount requires a path. Set it in "device".');
+    if (device === '') location.at('driver_opts').refuse('A bind mount requires a path. Set it in "device".');
     if (device !== undefined) return { host: device };
-    const dockerName = this.#withoutTemplates(volume.name, spot);
+    const dockerName = this.#withoutTemplates(volume.name, location);
     const isNumbered = volume.name.search(perInstance) >= 0;
     const isLocal = driver === 'local' && Object.keys(options).length === 0;
     const name = this.#ownName(dockerName);
@@ -79,10 +79,10 @@ export class Volumes {
         ...failoverOf(failover),
         ...cover,
       },
-      spot,
+      location,
     );
     if (backup !== undefined && backup !== 'off' && !isLocal)
-      spot.at('x-skep', 'backup').refuse('Volumes that use a driver cannot be backed up.');
+      location.at('x-skep', 'backup').refuse('Volumes that use a driver cannot be backed up.');
     else if (typeof backup === 'object') this.backups.push({ volume: name, settings: backup });
     return { name, each: each ?? (isNumbered || undefined), isLocal };
   }
@@ -104,10 +104,10 @@ export class Volumes {
     );
   }
 
-  #withoutTemplates(name: string, spot: Spot): string {
+  #withoutTemplates(name: string, location: Location): string {
     const filled = this.#withStack(name.replace(perInstance, ''));
     if (!filled.includes('{{')) return filled.replace(/^[._-]+/, '');
-    spot
+    location
       .at('name')
       .refuse(
         'Volume name templates support only the stack name, {{.Service.Name}}, {{.Task.Slot}}, {{.Node.ID}} and {{.Node.Hostname}}.',
@@ -115,35 +115,38 @@ export class Volumes {
     return slugOf(name);
   }
 
-  #add(volume: ApplicationVolume, spot: Spot): string {
+  #add(volume: ApplicationVolume, location: Location): string {
     const other = this.#all.get(volume.name);
-    if (other === undefined) this.#all.set(volume.name, { volume, spot });
+    if (other === undefined) this.#all.set(volume.name, { volume, location });
     else if (JSON.stringify(other.volume) !== JSON.stringify(volume))
-      spot.refuse(
-        `This entry and ${other.spot.place.key} both map to volume ${volume.name}. Rename one of them.`,
+      location.refuse(
+        `This entry and ${other.location.place.key} both map to volume ${volume.name}. Rename one of them.`,
       );
     return volume.name;
   }
 
-  unnamed({ name }: Member, target: string, spot: Spot): string {
+  unnamed({ name }: Member, target: string, location: Location): string {
     const own = unnamedVolumeOf(name, target);
-    if ((this.#all.get(own)?.spot ?? spot).place.key !== spot.place.key)
-      spot.refuse(`The generated volume name ${own} is already in use. Specify a name.`);
-    return this.#add({ name: own }, spot);
+    if ((this.#all.get(own)?.location ?? location).place.key !== location.place.key)
+      location.refuse(`The generated volume name ${own} is already in use. Specify a name.`);
+    return this.#add({ name: own }, location);
   }
 
   /** The volume that holds this path of the project, and the place in it. Undefined: it travels as it is. */
-  holding(path: string, spot: Spot): { readonly volume: string; readonly subpath?: string } | undefined {
+  holding(
+    path: string,
+    location: Location,
+  ): { readonly volume: string; readonly subpath?: string } | undefined {
     const root = this.#directories.find((one) => isInside(path, one.root))?.root;
     if (root === undefined) return undefined;
     const item = this.#job.disk.get(root);
     const digest = item?.kind === 'folder' ? item.digest : undefined;
-    const name = directoryName(root, this.#directories, this.#earlier) ?? this.#refuseTwin(root, spot);
+    const name = directoryName(root, this.#directories, this.#earlier) ?? this.#refuseTwin(root, location);
     if (!this.#all.has(name))
-      spot.note(
+      location.note(
         `${root} becomes volume ${name}. ${digest === undefined ? 'It starts empty.' : "The directory's contents are copied into the volume once."}`,
       );
-    this.#add({ name, fill: digest === undefined ? undefined : { folder: root, digest } }, spot);
+    this.#add({ name, fill: digest === undefined ? undefined : { folder: root, digest } }, location);
     return {
       volume: name,
       ...(path !== root && { subpath: root === '.' ? path : path.slice(root.length + 1) }),
@@ -151,20 +154,24 @@ export class Volumes {
   }
 
   /** The volume that replaces this host path because of `x-skep.bindsAsVolumes`, and the place in it. */
-  replacing(path: string, spot: Spot): { readonly volume: string; readonly subpath?: string } | undefined {
+  replacing(
+    path: string,
+    location: Location,
+  ): { readonly volume: string; readonly subpath?: string } | undefined {
     const listed = this.#job.extension.bindsAsVolumes;
     if (systemPath.test(path)) return undefined;
     const inner = listed.find((one) => one !== path && isWithin(one, path));
     if (inner !== undefined)
-      return spot.refuse(
+      return location.refuse(
         `This mount would not see the data in ${inner}, which is stored in a volume. List only ${path} in x-skep.bindsAsVolumes.`,
       );
 
     const [hostPath] = listed.filter((one) => isWithin(path, one)).sort((a, b) => b.length - a.length);
     if (hostPath === undefined) return undefined;
     const name = convertedVolumeName(hostPath);
-    if (!this.#all.has(name)) spot.note(`${hostPath} is stored in volume ${name} instead of on the host.`);
-    this.#add({ name, hostPath }, spot);
+    if (!this.#all.has(name))
+      location.note(`${hostPath} is stored in volume ${name} instead of on the host.`);
+    this.#add({ name, hostPath }, location);
     return { volume: name, ...(path !== hostPath && { subpath: path.slice(hostPath.length + 1) }) };
   }
 
@@ -186,17 +193,17 @@ export class Volumes {
     }
   }
 
-  #refuseTwin(root: string, spot: Spot): string {
+  #refuseTwin(root: string, location: Location): string {
     const [usual, marked] = [usualName(root), markedName(root)].map(
       (name) => `${this.#job.project.name}/${name}`,
     );
-    spot.refuse(
+    location.refuse(
       `Volume ${usual} already exists, and its name matches multiple directories in this file. If it contains the data for ${root}, run: skep volume rename ${usual} ${marked}`,
     );
     return markedName(root);
   }
 
-  list(): { readonly volume: ApplicationVolume; readonly spot: Spot }[] {
+  list(): { readonly volume: ApplicationVolume; readonly location: Location }[] {
     return [...this.#all.values()];
   }
 }
@@ -209,9 +216,9 @@ function isInside(path: string, folder: string): boolean {
 
 /** What one service writes, all others must see. So a read-only directory around a writable one becomes a volume, too. */
 function directoriesOf({ project, members, disk }: Job): Directory[] {
-  const mounted = members.flatMap(({ name, service, spot }) =>
+  const mounted = members.flatMap(({ name, service, location }) =>
     (service.volumes ?? []).flatMap((mount, at) => {
-      const path = localPathOf(project, mount, spot.at('volumes', at, 'source').parts);
+      const path = localPathOf(project, mount, location.at('volumes', at, 'source').parts);
       const use = { service: name, path: mount.target };
       return path === undefined ? [] : [{ path, use, isWritable: mount.read_only !== true }];
     }),

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { ListedCell, ListedInstance, ListedService } from '../../api/services/service-list.ts';
+import type { ListedCell, ListedInstance, ListedService } from '../../api/networking/service-list.ts';
 import { intBetween, type Rng, seededRng } from '../../base/core/rng.ts';
 import { allAtOnce } from '../../base/core/steps.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';

@@ -3,7 +3,7 @@
  * makes only the elements again that may differ: a change must cost little on a host that knows thousands of services.
  */
 
-import type { ListedCell, ListedService } from '../../api/services/service-list.ts';
+import type { ListedCell, ListedService } from '../../api/networking/service-list.ts';
 import { allAtOnce } from '../../base/core/steps.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { isIpv4 } from '../../model/ip.ts';

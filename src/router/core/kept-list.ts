@@ -1,6 +1,6 @@
 /** The list of services as the agent leaves it on disk for the next one. */
 import { z } from 'zod';
-import { listedCellSchema, listedServiceSchema } from '../../api/services/service-list.ts';
+import { listedCellSchema, listedServiceSchema } from '../../api/networking/service-list.ts';
 import type { KnownServices } from './list.ts';
 
 const keptListSchema = z.object({

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { ListedCell, ListedService, ServicesMessage } from '../../api/services/service-list.ts';
+import type { ListedCell, ListedService, ServicesMessage } from '../../api/networking/service-list.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { type KnownServices, ServiceLists } from './list.ts';
 

@@ -8,7 +8,7 @@ import type {
   ListedCell,
   ListedService,
   ServicesMessage,
-} from '../../api/services/service-list.ts';
+} from '../../api/networking/service-list.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { listedInstance, listedService } from '../../../test/kit/services/router-world.ts';
-import type { ListedService } from '../../api/services/service-list.ts';
+import { listedInstance, listedService } from '../../../test/kit/networking/router-world.ts';
+import type { ListedService } from '../../api/networking/service-list.ts';
 import { keyInConf, plainNames, viewConf, viewFiles, viewOf } from './name-views.ts';
 import { engineUpstreams, type Resolver, resolvConf } from './names.ts';
 

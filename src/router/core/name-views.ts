@@ -2,7 +2,7 @@
  * A view is what plain names such as `db` mean for a container: the names of its application, then those of its shared
  * networks. dnsmasq cannot answer by who asks. So each view has a small dnsmasq, and the rules lead containers to theirs.
  */
-import type { ListedService } from '../../api/services/service-list.ts';
+import type { ListedService } from '../../api/networking/service-list.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import { namePort } from '../../model/reserved-ports.ts';
 import { applicationZone, fullName, isHostName, networkZone, serviceZone } from '../../model/service.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type ListedService, listedServiceSchema } from '../../api/services/service-list.ts';
+import { type ListedService, listedServiceSchema } from '../../api/networking/service-list.ts';
 import { hasOtherNames, hostsFiles, nameServers, resolvConf, shortNames } from './names.ts';
 
 const range = '198.19.0.0/16';

@@ -3,8 +3,8 @@
  * Names may come from users, so only those that are host names get into a file.
  */
 
-import { networkOwners } from '../../api/services/network-names.ts';
-import type { ListedService } from '../../api/services/service-list.ts';
+import { networkOwners } from '../../api/networking/network-names.ts';
+import type { ListedService } from '../../api/networking/service-list.ts';
 import type { ContainerOptions } from '../../model/container-options.ts';
 import { ipv4Range, ipv4Text } from '../../model/ipv4-range.ts';
 import { namePort } from '../../model/reserved-ports.ts';

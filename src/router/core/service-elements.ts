@@ -1,6 +1,6 @@
 /** What the kernel needs to know about a service, a published port, a container and a network. */
 
-import type { ListedCell, ListedInstance, ListedService } from '../../api/services/service-list.ts';
+import type { ListedCell, ListedInstance, ListedService } from '../../api/networking/service-list.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isIpv4 } from '../../model/ip.ts';
 import {

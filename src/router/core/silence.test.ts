@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ListedCell } from '../../api/services/service-list.ts';
+import type { ListedCell } from '../../api/networking/service-list.ts';
 import type { CellId } from '../../model/ids.ts';
 import { Silence } from './silence.ts';
 

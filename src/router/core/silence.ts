@@ -2,7 +2,7 @@
  * Counts which neighbours leave questions unanswered. It counts and does not measure time, so a pause of this process
  * accuses nobody.
  */
-import type { ListedCell } from '../../api/services/service-list.ts';
+import type { ListedCell } from '../../api/networking/service-list.ts';
 import type { CellId } from '../../model/ids.ts';
 
 /** So many questions since the last answer mean that the host has no power. */

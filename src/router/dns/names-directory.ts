@@ -1,7 +1,7 @@
 /** The hosts files of the name servers, one for each application. Only what differs is written. */
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ListedService } from '../../api/services/service-list.ts';
+import type { ListedService } from '../../api/networking/service-list.ts';
 import { hasOtherNames, hostsFiles } from '../core/names.ts';
 import { openDirectory, putText } from './text-file.ts';
 

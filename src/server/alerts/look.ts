@@ -1,15 +1,16 @@
 /** The incidents that this server sees now, for the leader's loop and for `skep alert ls`. */
-import { isAsleep } from '../../api/lrps/autoscale-text.ts';
+
 import { atText } from '../../api/moments.ts';
+import { restoredCode } from '../../api/status/problem-codes.ts';
+import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import type { AlertFacts } from '../../model/alert.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
+import { type Incident, incidentsOf, mayLast } from '../incidents/incidents.ts';
+import { eventNewsMs } from '../incidents/policy.ts';
 import type { ServerHealth } from '../quorum/server-health.ts';
 import { findProblems } from '../status/problems.ts';
-import { restoredCode } from './core/audience.ts';
-import { type Incident, incidentsOf, mayLast } from './incidents/incidents.ts';
-import { eventNewsMs } from './incidents/policy.ts';
 
 export function lookAt(context: ApiContext, state: ClusterState, health: ServerHealth, now: Millis) {
   // majority.ts sends these two. A copy that is current proves a majority, even if the members answer late.

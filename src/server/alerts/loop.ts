@@ -1,8 +1,10 @@
 /** The leader's loop: it finds incidents, stores what must be sent, and only then sends it. */
 import { isDeepStrictEqual } from 'node:util';
 import type { AlertChannel, AlertState } from '../../model/alert.ts';
-import { diskAlertDetails } from '../cells/inspection.ts';
 import type { ApiContext, Call } from '../context.ts';
+import { diskAlertDetails } from '../hosts/inspection.ts';
+import type { Incident } from '../incidents/incidents.ts';
+import { lastLinesOf } from '../incidents/last-lines.ts';
 import { leaderLoop, type Pass, type Term } from '../leader-loop.ts';
 import { serverHealth } from '../quorum/server-health.ts';
 import { put, write } from '../write.ts';
@@ -11,8 +13,6 @@ import { isMuted } from './core/audience.ts';
 import { decide, type Situation } from './core/decide.ts';
 import { isClosed, type Opened, withOpened } from './core/health.ts';
 import { type History, observe } from './core/history.ts';
-import type { Incident } from './incidents/incidents.ts';
-import { lastLinesOf } from './incidents/last-lines.ts';
 import { endTitle, lookAt } from './look.ts';
 import { auditEvents } from './mutes.ts';
 import { Outbox, type Result, withResults } from './outbox.ts';

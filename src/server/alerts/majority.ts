@@ -10,14 +10,14 @@ import { someOf } from '../../base/core/text.ts';
 import { startLoop } from '../../base/loop.ts';
 import type { AlertFacts, AlertState } from '../../model/alert.ts';
 import type { ApiContext } from '../context.ts';
+import type { Incident } from '../incidents/incidents.ts';
+import { policyOf } from '../incidents/policy.ts';
 import { storeFullProblems } from '../quorum/problems.ts';
 import { type AlertSender, SendError } from './channels/sender.ts';
 import { ChannelCopy, type CopyFile } from './copy.ts';
 import { isMuted, mutesInForce } from './core/audience.ts';
 import { decide, type Situation } from './core/decide.ts';
 import { type History, observe } from './core/history.ts';
-import type { Incident } from './incidents/incidents.ts';
-import { policyOf } from './incidents/policy.ts';
 import { Outbox, withResults } from './outbox.ts';
 
 /** Longer than an election, or than the restart of a server. */

@@ -4,12 +4,12 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { AlertChannel, AlertState } from '../../model/alert.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ApiContext } from '../context.ts';
+import type { Incident } from '../incidents/incidents.ts';
 import { type AlertSender, type AlertTarget, SendError } from './channels/sender.ts';
 import type { Situation } from './core/decide.ts';
 import { withHealth } from './core/health.ts';
 import { presentIn } from './core/history.ts';
 import { burstMax, nextMessage, type Outgoing, ownMessage, refillMs, withDelivery } from './core/messages.ts';
-import type { Incident } from './incidents/incidents.ts';
 
 const retries = { firstMs: 5_000, maxMs: 120_000 };
 export const retryAfterMaxMs = 600_000;

@@ -1,28 +1,17 @@
 /** Finds the Docker volumes that an application's new volumes stand for, and makes them its own. */
 
-import {
-  type Adoptable,
-  type Adoption,
-  adoptionsOf,
-  type Choices,
-  foundText,
-} from '../../api/applications/adoption.ts';
+import { type Adoptable, type Adoption, adoptionsOf, type Choices } from '../../api/applications/adoption.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { randomName } from '../../base/core/rng.ts';
+import { withParts } from '../../base/core/with-parts.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
-import type { Volume } from '../../model/volume.ts';
-import { volumeMounts, volumeText } from '../../model/volume-use.ts';
-import { discardKey, volumeKey } from '../../store/core/keys.ts';
+import { volumeMounts } from '../../model/volume-use.ts';
+import { volumeKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { askCell } from '../ask-cell.ts';
-import type { ApiContext, Call } from '../context.ts';
+import type { ApiContext } from '../context.ts';
+import { recordOf } from '../volumes/adopt.ts';
 import { surveyCells } from '../volumes/survey.ts';
-import { decodeRecord, put, putEvent, write } from '../write.ts';
-import { withParts } from './refusals.ts';
 import { isForEach, recordsOf } from './volumes.ts';
-
-const adoptDeadlineMs = 30_000;
 
 /** Lists the entries of the file that may adopt a Docker volume, because a volume of theirs holds nothing yet. */
 function adoptablesOf(state: ClusterState, target: Revision): Adoptable[] {
@@ -78,17 +67,6 @@ export async function findAdoptions(
   return adoptions;
 }
 
-function recordOf(
-  { name, cellId, volume }: Adoption,
-  domain: string,
-  set: { readonly id: string; readonly volumeId: string },
-  now: number,
-): Volume {
-  const adopted = { name: volume.name, cellId, set: set.id };
-  const place = { home: cellId, epoch: 1, data: set.id, sets: [], bytes: volume.bytes, adopted };
-  return { v: 1, domain, name, id: set.volumeId, ...place, createdAt: now };
-}
-
 /** The records as they will be after the adoptions, so that the plan puts each instance where its data lies. */
 export function withAdopted(
   volumes: ClusterState['volumes'],
@@ -102,44 +80,4 @@ export function withAdopted(
     all.set(volumeKey(value), { key: volumeKey(value), revision: 0, value });
   }
   return withParts(volumes, { all });
-}
-
-/**
- * Adopts Docker volumes: the cell makes a set of each, and then the record is written. If the server dies in between,
- * the next try finds that set.
- */
-export async function adoptVolumes(
-  context: ApiContext,
-  call: Call,
-  domain: string,
-  adoptions: readonly Adoption[],
-): Promise<void> {
-  const draw = (): string => randomName(context.rng);
-  for (const adoption of adoptions) {
-    const { name, cellId, volume } = adoption;
-    const requested = { id: draw(), volumeId: draw(), domain, name };
-    const params = { volume: volume.name, set: requested };
-    const set = await askCell(context, cellId, 'adoptVolume', params, call.signal, adoptDeadlineMs);
-
-    const key = volumeKey(requested);
-    const subject = volumeText(requested);
-    await write(context, call, [key, discardKey(cellId, set.id)], ([record, discard]) => {
-      const before = decodeRecord('volume', record);
-      if (before?.data === set.id) return { result: undefined };
-      if (discard !== undefined || volumeText(set) !== subject || (before && before.isNew !== true))
-        throw new SkepError(
-          'ResourceConflict',
-          `volume ${subject} was modified concurrently, so it was not adopted`,
-          {
-            hint: 'run the command again',
-          },
-        );
-
-      const { standby, backup } = before ?? {};
-      const next = { ...recordOf(adoption, domain, set, context.clock.now()), standby, backup };
-      const message = `adopted Docker volume ${foundText(adoption)}`;
-      const line = putEvent(context, call, { type: 'volume.created', subject, message, cellId });
-      return { puts: [put(key, next), line], result: undefined };
-    });
-  }
 }

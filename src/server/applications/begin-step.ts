@@ -8,12 +8,12 @@ import { needsConsent } from '../../model/one-shot.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import { historyOf } from '../../store/core/definitions.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { retireInstance } from '../lrps/instances.ts';
-import { createLrp, removeLrp, updateLrp } from '../lrps/lrps.ts';
+import { type Applying, guidOf, ownLrp } from '../records/applications.ts';
 import { beginUpdate } from '../updates/updates.ts';
+import { retireInstance } from '../workloads/instances.ts';
+import { createLrp, removeLrp, updateLrp } from '../workloads/lrps.ts';
 import { hasOtherNotes } from './compare-services.ts';
 import { restartIfDue } from './dependant-restarts.ts';
-import { type Applying, guidOf, ownLrp } from './records.ts';
 import { stuckIndexes, updateFor } from './service-change.ts';
 
 /** Returns the step as it is afterwards. It may be called again, because it first looks at what is there. */

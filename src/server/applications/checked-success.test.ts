@@ -8,8 +8,8 @@ import {
   stepsOf,
 } from '../../../test/kit/applications/application-world.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
+import { awaitedPortsOf } from '../networking/core/client-ports.ts';
 import { BackendWatch } from '../routes/backend-watch.ts';
-import { awaitedPortsOf } from '../updates/core/client-ports.ts';
 import { dependencyDepthOf, unmetDependency } from './dependencies.ts';
 
 const guid = 'shop_web' as ProcessGuid;

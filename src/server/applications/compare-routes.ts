@@ -7,9 +7,9 @@ import type { Difference } from '../../api/status/plan-shapes.ts';
 import type { Application, Revision } from '../../model/application-record.ts';
 import { type RouteSpec, routeName, routeSpecSchema } from '../../model/route.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { isOwnRoute } from '../records/applications.ts';
 import { hostPortsOf } from '../routes/ports.ts';
 import { withKnownPorts } from './image-ports.ts';
-import { isOwnRoute } from './records.ts';
 
 export type RouteChange = ApplicationPlan['routes'][number] & { readonly isFirst?: boolean };
 

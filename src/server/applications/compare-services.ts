@@ -2,11 +2,12 @@
 
 import type { ServicePlan } from '../../api/applications/application-shapes.ts';
 import { watchDifferences } from '../../api/images/watch-text.ts';
-import { autoscaleDifferences } from '../../api/lrps/autoscale-text.ts';
-import { serviceDifferences } from '../../api/services/service-diff.ts';
+import { serviceDifferences } from '../../api/networking/service-diff.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
 import { differencesOf } from '../../api/updates/definition-diff.ts';
+import { autoscaleDifferences } from '../../api/workloads/autoscale-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { withParts } from '../../base/core/with-parts.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Application, Revision } from '../../model/application-record.ts';
 import { type DesiredLrp, desireLrp } from '../../model/desired-lrp.ts';
@@ -18,14 +19,13 @@ import { refuseAutoscale } from '../../store/core/autoscale.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Replacing } from '../context.ts';
-import { refuseWatch } from '../images/watch/findings.ts';
+import { refuseWatch } from '../images/watch-findings.ts';
+import { admitMounts } from '../mounts/admit.ts';
+import { refuseReached } from '../networking/service-refusals.ts';
+import { ownLrp } from '../records/applications.ts';
 import { pinSecrets } from '../secrets/pin.ts';
-import { refuseReached } from '../services/service-refusals.ts';
 import { requestedUpdate } from '../updates/update-request.ts';
-import { admitMounts } from '../volumes/admit.ts';
 import type { Kept } from './kept.ts';
-import { ownLrp } from './records.ts';
-import { withParts } from './refusals.ts';
 import { isPaused, isStopped, stuckIndexes, updateFor } from './service-change.ts';
 
 export interface ServiceChange

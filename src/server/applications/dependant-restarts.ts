@@ -11,11 +11,11 @@ import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
 import { olderServer } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
+import { type Applying, guidOf } from '../records/applications.ts';
 import { restartHandlers } from '../updates/restarts.ts';
 import type { ServiceChange } from './compare-services.ts';
 import { hasCompleted } from './completed.ts';
 import type { Kept } from './kept.ts';
-import { type Applying, guidOf } from './records.ts';
 import { timeoutOf } from './service-change.ts';
 
 /** A one-shot service never runs again just because of a dependency. */

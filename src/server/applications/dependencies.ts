@@ -17,8 +17,8 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { volumesKept } from '../../store/core/volumes.ts';
 import { askCells } from '../ask-cell.ts';
 import type { CellContext } from '../cell-report.ts';
+import { guidOf, isApplying, ownLrp, readRevision } from '../records/applications.ts';
 import { instancesOf } from '../routes/ports.ts';
-import { guidOf, isApplying, ownLrp, readRevision } from './records.ts';
 
 type Dependency = ApplicationService['dependsOn'][number];
 

@@ -10,7 +10,6 @@ import { volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { askCells, toEach } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { bindAdvice } from '../failover/bind-advice.ts';
-import { bindMountWarnings, costText, fencingWarning } from '../failover/outlook.ts';
 import {
   type DatabasePlan,
   fallbackWarning,
@@ -19,7 +18,8 @@ import {
   planDatabase,
   replicasWarning,
   whyNoMirror,
-} from '../mirror/eligibility.ts';
+} from '../failover/mirror/eligibility.ts';
+import { bindMountWarnings, costText, fencingWarning } from '../failover/outlook.ts';
 import { failoverDifferences, servicesMounting, whyIneligible, withVolumeFailover } from './failover.ts';
 import type { Prepared } from './prepare.ts';
 import { recordsOf, type VolumeChange } from './volumes.ts';

@@ -11,8 +11,8 @@ import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
+import { canFallBack, mirrorRefusal, whyNoMirror } from '../failover/mirror/eligibility.ts';
 import { refuseUnfenceable } from '../failover/outlook.ts';
-import { canFallBack, mirrorRefusal, whyNoMirror } from '../mirror/eligibility.ts';
 
 export const servicesMounting = ({ services }: Revision, name: string) =>
   services.flatMap(({ lrp }) => (volumeMounts(lrp).some(({ volume }) => volume === name) ? lrp : []));

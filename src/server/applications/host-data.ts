@@ -11,8 +11,8 @@ import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { hostMountRefusal, isWithin, systemPath } from '../../model/host-mounts.ts';
 import { allMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { ownLrp } from '../records/applications.ts';
 import { type Comparing, type ServiceChange, startsAnew } from './compare-services.ts';
-import { ownLrp } from './records.ts';
 
 type Service = Revision['services'][number];
 /** The cell of each LRP. */

@@ -4,7 +4,7 @@ import { listed } from '../../api/applications/application-text.ts';
 import { isWithin, systemPath } from '../../model/host-mounts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { hostDirectoriesOf } from '../../store/core/volumes.ts';
-import { possibleCells } from '../volumes/data-places.ts';
+import { possibleCells } from '../mounts/data-places.ts';
 import type { ServiceChange } from './compare-services.ts';
 
 /** An instance that runs stays on its cell. So only a start from nothing chooses one. */

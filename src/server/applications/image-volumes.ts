@@ -22,10 +22,10 @@ import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
 import { askable, runningImages } from '../images/images.ts';
-import type { MissedData } from '../volumes/moved-mounts.ts';
+import type { MissedData } from '../mounts/moved-mounts.ts';
+import { ownLrp } from '../records/applications.ts';
 import { type Comparing, compareServices, type ServiceChange, startsAnew } from './compare-services.ts';
 import { hasJoined, missedData } from './joined.ts';
-import { ownLrp } from './records.ts';
 
 type VolumeMount = ReturnType<typeof volumeMounts>[number];
 /** The `VOLUME`s of an image. Undefined: no cell that answered has it. */

@@ -8,8 +8,8 @@ import { plainDirectory, volumeAbove } from '../../model/image-data.ts';
 import { unmounted, volumeText } from '../../model/volume-use.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
-import { keepsImageData } from '../volumes/image-data.ts';
-import { type MissedData, movedMounts } from '../volumes/moved-mounts.ts';
+import { keepsImageData } from '../mounts/image-data.ts';
+import { type MissedData, movedMounts } from '../mounts/moved-mounts.ts';
 import { recordsOf } from './volumes.ts';
 
 const deadlineMs = 10_000;

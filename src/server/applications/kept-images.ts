@@ -5,7 +5,7 @@ import type { ProcessGuid } from '../../model/ids.ts';
 import { splitImage } from '../../model/image-name.ts';
 import { isLaterTag } from '../../model/image-series.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { ownLrp } from './records.ts';
+import { ownLrp } from '../records/applications.ts';
 
 type Image = Pick<Defined, 'image' | 'imageDigest'>;
 

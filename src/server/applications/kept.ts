@@ -15,7 +15,7 @@ import { routeName, routeSpecSchema } from '../../model/route.ts';
 import { secretText, usesOf, usesOfOne } from '../../model/secret-use.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { isApplying, ownLrp } from './records.ts';
+import { isApplying, ownLrp } from '../records/applications.ts';
 import type { ComparedSecret } from './secrets.ts';
 
 /** What an apply does not touch. */

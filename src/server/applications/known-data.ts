@@ -13,10 +13,10 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { startingEmpty } from '../volumes/admit.ts';
-import { entryOf } from '../volumes/docker-names.ts';
-import { knownData, newVolumesOf } from '../volumes/known.ts';
-import { type KnownDataMatch, knownRefusal } from '../volumes/known-text.ts';
+import { startingEmpty } from '../mounts/admit.ts';
+import { entryOf } from '../mounts/docker-names.ts';
+import { knownData, newVolumesOf } from '../mounts/known.ts';
+import { type KnownDataMatch, knownRefusal } from '../mounts/known-text.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { findAdoptions } from './adopt.ts';
 

@@ -5,7 +5,7 @@ import { placeText } from '../../model/data-places.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { mountedDataLeft, placesOnCells } from '../volumes/data-places.ts';
+import { mountedDataLeft, placesOnCells } from '../mounts/data-places.ts';
 import { type ServiceChange, startsAnew } from './compare-services.ts';
 
 /**

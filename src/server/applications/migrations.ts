@@ -16,7 +16,7 @@ import {
   runsOf,
   volumesOfApplication,
   wentBackBefore,
-} from '../lrps/earlier-runs.ts';
+} from '../workloads/earlier-runs.ts';
 import type { ServiceChange } from './compare-services.ts';
 import type { Prepared } from './prepare.ts';
 

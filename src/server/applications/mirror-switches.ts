@@ -14,7 +14,7 @@ import {
   isQualified,
   whyDisqualified,
   whyNoMirror,
-} from '../mirror/eligibility.ts';
+} from '../failover/mirror/eligibility.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { servicesMounting, withVolumeFailover } from './failover.ts';
 import type { Kept } from './kept.ts';

@@ -9,13 +9,12 @@ import type { Volume } from '../../model/volume.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
-import { lrpsMounting } from '../../store/core/volumes.ts';
+import { lrpsMounting, volumesIn } from '../../store/core/volumes.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { existingApplication } from '../records/applications.ts';
 import { dataBeside } from '../volumes/beside.ts';
 import { refuseEngineDown, requireCell, startMove } from '../volumes/copy-handlers.ts';
 import { chooseDestination, defaultDestinations, refuseSources, whyStays } from '../volumes/move-plan.ts';
-import { existingApplication } from './records.ts';
-import { volumesIn } from './volumes.ts';
 
 interface Request {
   readonly cell?: CellId | undefined;

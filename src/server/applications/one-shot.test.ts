@@ -7,7 +7,7 @@ import {
   stepsOf,
 } from '../../../test/kit/applications/application-world.ts';
 import { endingOf } from '../../model/one-shot.ts';
-import { instanceProblems } from '../lrps/problems.ts';
+import { instanceProblems } from '../workloads/problems.ts';
 
 const job = (run: string, completes: 'must' | 'may' = 'must') =>
   buildShop([buildService('job', { run, completes })]);

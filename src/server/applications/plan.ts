@@ -10,12 +10,12 @@ import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import type { ApiContext, Call } from '../context.ts';
 import type { ImageOutlook } from '../images/core/image-outlook.ts';
 import { imageOutlook } from '../images/images.ts';
+import { leftDataWarning } from '../mounts/data-places.ts';
+import { directoriesAtStake, leavingNotes } from '../mounts/image-data.ts';
+import { snapshotOutlook } from '../mounts/undo-plan.ts';
 import { awayEdgeWarnings } from '../routes/host-state.ts';
 import { sortedRoutes } from '../routes/list.ts';
 import { endedJobWarnings } from '../schedules/inside.ts';
-import { leftDataWarning } from '../volumes/data-places.ts';
-import { directoriesAtStake, leavingNotes } from '../volumes/image-data.ts';
-import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import type { ServiceChange } from './compare-services.ts';
 import {
   bindWarnings,

@@ -2,7 +2,7 @@
 
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { planOf } from '../status/questions.ts';
+import { planOf } from '../context.ts';
 import { commonHomeOf, type Deployment } from './common-home.ts';
 
 /** Undefined: no instance starts or stops. */

@@ -21,7 +21,7 @@ import { knownNetworks } from '../../store/core/networks.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
-import { isOwnRoute } from './records.ts';
+import { isOwnRoute } from '../records/applications.ts';
 import type { ComparedSecret } from './secrets.ts';
 
 export function refuseForm(state: ClusterState, name: string, spec: ApplicationSpec): void {
@@ -152,14 +152,4 @@ export function rivalsOf(
     if (mayClash && !(guids.has(guid) && domain === name)) rivals.set(guid, record);
   }
   return rivals;
-}
-
-/** Lets the usual checks see the state as it would be. Nothing is copied, because it may be large. */
-export function withParts<T extends object>(whole: T, parts: Partial<NoInfer<T>>): T {
-  return new Proxy(whole, {
-    get(base, key) {
-      const value: unknown = Reflect.get(Object.hasOwn(parts, key) ? parts : base, key);
-      return typeof value === 'function' ? value.bind(base) : value;
-    },
-  });
 }

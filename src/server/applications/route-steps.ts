@@ -5,12 +5,12 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { Step } from '../../model/application-record.ts';
 import { isGuarded, type RouteSpec, routeName, routeSpecSchema, servingRoute } from '../../model/route.ts';
 import type { ApiContext, Call } from '../context.ts';
+import { type Applying, isOwnRoute } from '../records/applications.ts';
 import { admissionOf, admitRoute } from '../routes/handlers.ts';
 import { sortedRoutes } from '../routes/list.ts';
 import { type RouteRequest, saveRoutes } from '../routes/save.ts';
 import { checkedRoute } from './compare-routes.ts';
 import { withImagePorts } from './image-ports.ts';
-import { type Applying, isOwnRoute } from './records.ts';
 
 /** Returns why some have failed. The others are done. It may be called again, because it first looks at what is there. */
 export async function changeRoutes(

@@ -1,8 +1,8 @@
 /** The schedules that the services of an application have in its file: what an apply changes, and when. */
 
-import { requireSidecar } from '../../api/lrps/sidecar-text.ts';
 import { jobText, rulesText } from '../../api/schedules/schedule-text.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
+import { requireSidecar } from '../../api/workloads/sidecar-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
@@ -18,7 +18,7 @@ import { withoutSidecars } from '../../model/sidecar-use.ts';
 
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { refuseBypass } from '../lrps/without-sidecars.ts';
+import { type Applying, guidOf } from '../records/applications.ts';
 import {
   deleteSchedule,
   refuseTooMany,
@@ -26,8 +26,8 @@ import {
   specToStore,
   storeSchedule,
 } from '../schedules/records.ts';
+import { refuseBypass } from '../workloads/without-sidecars.ts';
 import type { Kept } from './kept.ts';
-import { type Applying, guidOf } from './records.ts';
 
 export interface ScheduleChange {
   readonly name: string;

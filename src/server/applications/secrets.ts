@@ -12,10 +12,10 @@ import { secretKey } from '../../store/core/keys.ts';
 import { firstVersion, secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
+import { existingApplication } from '../records/applications.ts';
 import { refuseMoreSecrets, storeSecret } from '../secrets/handlers.ts';
 import { noSuchSecret } from '../secrets/pin.ts';
 import { readValue } from '../secrets/values.ts';
-import { existingApplication } from './records.ts';
 
 export interface ComparedSecret extends SecretId {
   readonly external: boolean;

@@ -1,6 +1,6 @@
 /** How the LRP of a service is, and whether its step has succeeded. */
 
-import { type LrpSituation, lrpHealth, type RowHealth } from '../../api/lrps/row-health.ts';
+import { type LrpSituation, lrpHealth, type RowHealth } from '../../api/workloads/row-health.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { ApplicationService } from '../../model/application.ts';
@@ -22,8 +22,8 @@ import { nextStartOf } from '../../model/restart-policy.ts';
 import { phaseOf } from '../../model/rollout.ts';
 import { activeRollout, takesPart } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { type Applying, guidOf, ownLrp } from '../records/applications.ts';
 import { valuesOf } from '../views/source.ts';
-import { type Applying, guidOf, ownLrp } from './records.ts';
 import { timeoutOf } from './service-change.ts';
 
 export interface ServiceHealth extends Pick<RowHealth, 'health' | 'why'> {

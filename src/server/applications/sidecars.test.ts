@@ -8,8 +8,8 @@ import {
   buildShop,
   knowingCell,
 } from '../../../test/kit/applications/application-world.ts';
-import { hiddenDifference, withEnvSince, withoutValues } from '../../api/lrps/hidden-values.ts';
 import { differencesOf, differenceText } from '../../api/updates/definition-diff.ts';
+import { hiddenDifference, withEnvSince, withoutValues } from '../../api/workloads/hidden-values.ts';
 import { wordsOf } from '../../model/capabilities.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { type SidecarInput, sidecarsSchema } from '../../model/sidecar.ts';
@@ -19,9 +19,9 @@ import { historyOf } from '../../store/core/definitions.ts';
 import { actualKey, presenceKey } from '../../store/core/keys.ts';
 import { imagesOfCell } from '../../store/core/needed-images.ts';
 import { usersOf } from '../../store/core/volumes.ts';
-import { cellView } from '../rows.ts';
-import { commandsLrp } from '../volumes/backups/backup-job.ts';
-import { writersOf } from '../volumes/backups/repository.ts';
+import { commandsLrp } from '../backups/volumes/backup-job.ts';
+import { writersOf } from '../backups/volumes/repository.ts';
+import { cellView } from '../views/rows.ts';
 
 const guid = 'shop_web' as ProcessGuid;
 const vpn = { name: 'vpn', image: 'hub.example.org/vpn:1' };

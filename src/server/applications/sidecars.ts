@@ -1,6 +1,6 @@
 /** The images of the sidecars of an application, and the data in their `VOLUME`s. A revision has both in its services. */
 
-import { endedSidecarsText } from '../../api/lrps/sidecar-text.ts';
+import { endedSidecarsText } from '../../api/workloads/sidecar-text.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { unnamedVolumeOf } from '../../model/application-names.ts';
 import type { Defined } from '../../model/definition.ts';

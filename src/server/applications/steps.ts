@@ -5,10 +5,10 @@ import type { Step } from '../../model/application-record.ts';
 import { defaults } from '../../model/defaults.ts';
 import { imagePort, isGuarded, routeName } from '../../model/route.ts';
 import { stopTimeMs } from '../../model/sidecar-use.ts';
+import { type Applying, guidOf, mustBeHealthy, mustComplete, ownLrp } from '../records/applications.ts';
 import { isOver } from './after-steps.ts';
 import { conditionTexts } from './dependencies.ts';
 import { handoversOf, waitsFor } from './handover.ts';
-import { type Applying, guidOf, mustBeHealthy, mustComplete, ownLrp } from './records.ts';
 import { hasRelapsed, hasStarted, judge } from './service-health.ts';
 import { mayOverlap, type Recall, recallOf, requiredBy, stepWatchedUntil, updateOf } from './watched.ts';
 

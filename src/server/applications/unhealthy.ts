@@ -10,9 +10,9 @@ import { instanceName } from '../../model/instance-name.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import { askCells } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
+import { type Applying, guidOf, ownLrp } from '../records/applications.ts';
 import { instancesOf } from '../routes/ports.ts';
 import { recallUpdate } from '../updates/steer-update.ts';
-import { type Applying, guidOf, ownLrp } from './records.ts';
 
 const askedInstancesMax = 3;
 

@@ -17,16 +17,23 @@ import type { CellId } from '../../model/ids.ts';
 import { openPreparations, phaseOf, watchEndOf } from '../../model/rollout.ts';
 import { isTool } from '../../model/tool.ts';
 import { volumeMounts, type WithMounts } from '../../model/volume-use.ts';
+import { recordsOf } from '../../store/core/lookups.ts';
 import { activeRollout, rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { recordsOf } from '../rows.ts';
-import { placesOnCells } from '../volumes/data-places.ts';
+import { volumesIn } from '../../store/core/volumes.ts';
+import { placesOnCells } from '../mounts/data-places.ts';
+import {
+  type Applying,
+  guidOf,
+  isApplying,
+  mustBeHealthy,
+  mustComplete,
+  ownLrp,
+} from '../records/applications.ts';
 import { failureOf, isOver } from './after-steps.ts';
-import { type Applying, guidOf, isApplying, mustBeHealthy, mustComplete, ownLrp } from './records.ts';
 import { isStopped } from './service-change.ts';
 import { type ServiceHealth, serviceHealth } from './service-health.ts';
 import { obstacleOf } from './steps.ts';
-import { volumesIn } from './volumes.ts';
 import { updateOf, watchedUntil } from './watched.ts';
 
 export interface ViewContext {

@@ -7,6 +7,7 @@ import type { Difference } from '../../api/status/plan-shapes.ts';
 import { withStandby } from '../../api/volumes/standby.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
+import { withParts } from '../../base/core/with-parts.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { anonymousMounts, keptAnonymousText } from '../../model/anonymous-volumes.ts';
 import type { ApplicationVolume } from '../../model/application.ts';
@@ -19,22 +20,18 @@ import { volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { volumeOf } from '../../store/core/volumes.ts';
+import { volumeOf, volumesIn } from '../../store/core/volumes.ts';
 import { coverVolumes } from '../backups/cover.ts';
 import type { ApiContext, Call } from '../context.ts';
+import { refuseDroppingMirror } from '../failover/mirror/eligibility.ts';
 import { refuseUnfitCluster } from '../failover/outlook.ts';
-import { refuseDroppingMirror } from '../mirror/eligibility.ts';
-import { ensureVolume } from '../volumes/admit.ts';
+import { ensureVolume } from '../mounts/admit.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { put, putEvent, write } from '../write.ts';
 import type { ServiceChange } from './compare-services.ts';
 import { failoverDifferences, refuseFailover, refuseLosingMirror, withVolumeFailover } from './failover.ts';
-import { withParts } from './refusals.ts';
 
 export type VolumeChange = ApplicationPlan['volumes'][number];
-
-export const volumesIn = ({ volumes }: ClusterState, domain: string): Volume[] =>
-  [...volumes.all.values()].flatMap(({ value }) => (value.domain === domain ? [value] : []));
 
 const mountedBy = (lrps: readonly (DesiredLrpSpec | undefined)[]): Set<string> =>
   new Set(lrps.flatMap((lrp) => (lrp === undefined ? [] : volumeMounts(lrp).map(({ volume }) => volume))));

@@ -7,9 +7,9 @@ import { defaults } from '../../model/defaults.ts';
 import { imagesToRun } from '../../model/image-name.ts';
 import { type Rollout, watchEndOf } from '../../model/rollout.ts';
 import { allMounts } from '../../model/volume-use.ts';
+import { type Applying, guidOf, mustBeHealthy, mustComplete, ownLrp } from '../records/applications.ts';
 import { afterSteps } from './after-steps.ts';
 import { hasCompleted } from './completed.ts';
-import { type Applying, guidOf, mustBeHealthy, mustComplete, ownLrp } from './records.ts';
 import { hasDueSchedules } from './schedules.ts';
 import { hasRelapsed, isAllNew } from './service-health.ts';
 

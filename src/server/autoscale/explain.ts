@@ -1,6 +1,6 @@
 /** Tells operators what autoscaling does with an LRP. Every server can, because cells report to all of them. */
 
-import { autoscaleText, isAsleep, noRouteNote, waitText } from '../../api/lrps/autoscale-text.ts';
+import { autoscaleText, isAsleep, noRouteNote, waitText } from '../../api/workloads/autoscale-text.ts';
 import { upAbove, withinRange } from '../../model/autoscale.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';

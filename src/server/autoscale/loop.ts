@@ -3,15 +3,15 @@
  * has seen since is only in its memory, so the next leader waits a whole period before it stops anything.
  */
 
-import { isAsleep } from '../../api/lrps/autoscale-text.ts';
+import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { type DesiredLrp, updateLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
+import { openRollout } from '../../model/rollout.ts';
 import { rolloutKey } from '../../store/core/keys.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop, type Pass, type Term } from '../leader-loop.ts';
-import { openRollout } from '../updates/update-request.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { lookEveryMs, type Step, stepAutoscale, type Watch } from './core/autoscale-step.ts';
 import { situationOf, trafficOf } from './situation.ts';

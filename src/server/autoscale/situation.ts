@@ -1,13 +1,13 @@
 /** Gathers what this server knows about the load of an LRP, and what it does not know. */
 
 import { usageEveryMs } from '../../api/cells/usage-shapes.ts';
-import { isAsleep } from '../../api/lrps/autoscale-text.ts';
+import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hosts.ts';
+import { recordsOf } from '../../store/core/lookups.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ApiContext } from '../context.ts';
-import { recordsOf } from '../rows.ts';
 import type { Situation } from './core/autoscale-step.ts';
 
 /** Until then, metrics include the start of the program, and other instances still report the load that it took over. */

@@ -23,8 +23,6 @@ import { clipReason } from '../../model/workload.ts';
 import { backupMagic } from '../../store/core/backup-format.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { readerFor } from '../volumes/backups/points.ts';
-import { askAboutBackups, listing } from '../volumes/backups/repository.ts';
 import { rowOf } from './core/manifest.ts';
 import { changeFaults, knownFaults, recordDamage } from './faults.ts';
 import { syncLock, unconfirmedLock } from './passphrase.ts';
@@ -38,6 +36,8 @@ import {
   snapshotsAt,
   withRepository,
 } from './target.ts';
+import { readerFor } from './volumes/points.ts';
+import { askAboutBackups, listing } from './volumes/repository.ts';
 
 /** Lists the repositories of these volumes and of the images. Beyond the store, it uses only what manifests say. */
 export async function readContents(

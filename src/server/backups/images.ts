@@ -17,7 +17,6 @@ import type { CellId } from '../../model/ids.ts';
 import { imagesToRun, isBuiltName, isExact } from '../../model/image-name.ts';
 import { historyOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { readRevision } from '../applications/records.ts';
 import { askCell } from '../ask-cell.ts';
 import { awayCells } from '../away-cells.ts';
 import type { ApiContext } from '../context.ts';
@@ -25,8 +24,9 @@ import { askForCopies, silentAmong } from '../images/holders.ts';
 import { scheduledPushes } from '../images/named.ts';
 import { isProvenInRegistry } from '../images/origin.ts';
 import { readPushed } from '../images/pushed.ts';
-import { askAboutBackups } from '../volumes/backups/repository.ts';
+import { readRevision } from '../records/applications.ts';
 import { repositoryIn, snapshotsAt, type Target } from './target.ts';
+import { askAboutBackups } from './volumes/repository.ts';
 
 const answerDeadlineMs = 15_000;
 

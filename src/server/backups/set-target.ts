@@ -28,10 +28,8 @@ import { clusterBackupKey, clusterBackupKeysKey } from '../../store/core/keys.ts
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call, Handler, HandlerInput } from '../context.ts';
-import { sealedPut } from '../routes/https/sealed.ts';
+import { sealedPut } from '../records/sealed.ts';
 import { readKeyring } from '../secrets/keyring.ts';
-import { proposalOf } from '../volumes/backups/handlers.ts';
-import { listing, refuseWrongKeys } from '../volumes/backups/repository.ts';
 import { decodeRecord, endDryRun, latestState, put, putEvent, write } from '../write.ts';
 import { coveredVolumes, customSettings, lastingGaps } from './core/coverage.ts';
 import { hostsOf } from './core/manifest.ts';
@@ -49,6 +47,8 @@ import {
   storedKeys,
   withRepository,
 } from './target.ts';
+import { proposalOf } from './volumes/handlers.ts';
+import { listing, refuseWrongKeys } from './volumes/repository.ts';
 
 /** 165 bits. */
 const passwordChars = 32;

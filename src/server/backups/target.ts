@@ -23,7 +23,7 @@ import type { Repository } from '../../model/volume-backup.ts';
 import { clipReason } from '../../model/workload.ts';
 import { clusterBackupKey, clusterBackupKeysKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { openSealed } from '../routes/https/sealed.ts';
+import { openSealed } from '../records/sealed.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 
 const listDeadlineMs = 60_000;

@@ -21,7 +21,6 @@ import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { backupsOf } from '../quorum/store.ts';
-import { storedRepository } from '../volumes/backups/repository.ts';
 import { latestState } from '../write.ts';
 import { coveredVolumes, lastingGaps } from './core/coverage.ts';
 import { type Contents, hostsOf, summaryOf, tagsOf, volumePart } from './core/manifest.ts';
@@ -36,6 +35,7 @@ import {
   type Target,
   withRepository,
 } from './target.ts';
+import { storedRepository } from './volumes/repository.ts';
 
 export async function writeBackup(context: ApiContext, call: Call, target: Target, run: BackupRun) {
   const { signal } = call;

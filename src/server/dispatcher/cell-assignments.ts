@@ -3,6 +3,7 @@
  * last definition that it was told.
  */
 
+import type { AssignmentItem } from '../../api/cells/assignment-item.ts';
 import { isSameHostname } from '../../api/cells/cell-protocol.ts';
 import type { AssignedVolumes } from '../../api/volumes/volume-protocol.ts';
 import { definitionOf } from '../../model/desired-lrp.ts';
@@ -12,19 +13,14 @@ import { lrpOf } from '../../store/core/definitions.ts';
 import { parseKey, strayEndKey, taskKey } from '../../store/core/keys.ts';
 import { secretsStamp } from '../../store/core/secrets.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
+import { directoryGrantsFor } from '../access/core/directory-grants.ts';
 import { dependencyDepthOf } from '../applications/dependencies.ts';
-import { directoryGrantsFor } from '../limits/core/directory-grants.ts';
-import { runOrderFor } from '../lrps/earlier-runs.ts';
-import { mustAskFirst } from '../lrps/missed-starts.ts';
-import { awaitedPortsOf } from '../updates/core/client-ports.ts';
+import { awaitedPortsOf } from '../networking/core/client-ports.ts';
 import { volumesFor } from '../volumes/cell-view.ts';
 import { hostnameFor } from '../volumes/core/hostnames.ts';
-import {
-  type AssignmentDifference,
-  type AssignmentItem,
-  diffAssignments,
-  type SentAssignments,
-} from './core/assignments.ts';
+import { runOrderFor } from '../workloads/earlier-runs.ts';
+import { mustAskFirst } from '../workloads/missed-starts.ts';
+import { type AssignmentDifference, diffAssignments, type SentAssignments } from './core/assignments.ts';
 
 /** What this server has told one cell so far. */
 export class AssignmentTracker {

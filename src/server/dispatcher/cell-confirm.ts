@@ -15,11 +15,11 @@ import type { StoredRecord } from '../../store/bbs.ts';
 import { encode } from '../../store/core/codec.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { type ActualSlot, actualKey, desiredKey, straysKey, taskKey } from '../../store/core/keys.ts';
+import type { CellLine } from '../cell-events.ts';
 import { type CellContext, eventPuts, type Slot, slotOf } from '../cell-report.ts';
 import { lastCopies } from '../images/holders.ts';
 import { namedImages } from '../images/named.ts';
 import { waitsForStray } from '../volumes/later-writers.ts';
-import type { CellLine } from './cell-events.ts';
 
 const slots: readonly ActualSlot[] = ['ordinary', 'suspect', 'evacuating'];
 

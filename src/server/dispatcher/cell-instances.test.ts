@@ -16,7 +16,7 @@ import { type ActualLrp, retire, withPresence } from '../../model/actual-lrp.ts'
 import { encode } from '../../store/core/codec.ts';
 import { actualKey } from '../../store/core/keys.ts';
 import { createReplica } from '../../store/follow-replica.ts';
-import { commitQueue } from './cell-commits.ts';
+import { commitQueue } from '../cell-commits.ts';
 
 const s = cellRequests();
 

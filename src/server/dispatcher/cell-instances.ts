@@ -1,7 +1,7 @@
 /** Reports of cells about instances: started, crashed, stopped. */
 
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
-import { endedSidecarsText } from '../../api/lrps/sidecar-text.ts';
+import { endedSidecarsText } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { type ActualLrp, awaitingHome, crash, start } from '../../model/actual-lrp.ts';
@@ -17,6 +17,7 @@ import { lrpOf } from '../../store/core/definitions.ts';
 import { type ActualSlot, actualKey } from '../../store/core/keys.ts';
 import { olderServer } from '../../store/core/older-hosts.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
+import type { CellLine } from '../cell-events.ts';
 import {
   type CellContext,
   corruptRefusal,
@@ -27,9 +28,8 @@ import {
   settleReport,
   slotOf,
 } from '../cell-report.ts';
-import { restartPolicyOf } from '../mirror/restarts.ts';
+import { restartPolicyOf } from '../failover/mirror/restarts.ts';
 import { endingDecision } from './cell-endings.ts';
-import type { CellLine } from './cell-events.ts';
 import { briefCause } from './crash-line.ts';
 
 interface InstanceRef {

@@ -12,17 +12,17 @@ import {
   type ServerMessage,
 } from '../../api/cells/cell-protocol.ts';
 import { type MetricsMessage, metricsMessageSchema } from '../../api/cells/metrics-message.ts';
+import { type SinkReport, sinkReportSchema } from '../../api/log-sinks/sink-protocol.ts';
+import { type RoutingMessage, routingMessageSchema } from '../../api/networking/service-list.ts';
 import { type TrafficMessage, trafficMessageSchema } from '../../api/routes/edge-shapes.ts';
-import { type RoutingMessage, routingMessageSchema } from '../../api/services/service-list.ts';
-import { type SinkReport, sinkReportSchema } from '../../api/sinks/sink-protocol.ts';
 import { type Timer, within } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { CellContext } from '../cell-report.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
+import { sinkListOf } from '../log-sinks/targets.ts';
 import type { EdgeFeed } from '../routes/feed.ts';
-import { sinkListOf } from '../sinks/targets.ts';
 import { AssignmentTracker } from './cell-assignments.ts';
 import { answerCellRequest, type CellAnswer, isInstanceReport } from './cell-requests.ts';
 import { requestsBehind } from './core/requests.ts';

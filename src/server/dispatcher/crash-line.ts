@@ -3,7 +3,7 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { type CrashCause, saysOutput } from '../../model/crash-cause.ts';
 import type { EventFacts } from '../../model/event-facts.ts';
 import { lastWords } from '../../model/last-words.ts';
-import type { CellLine } from './cell-events.ts';
+import type { CellLine } from '../cell-events.ts';
 
 /** Without the output, which is in the message already. With the container, so that its lines can be found. */
 export function briefCause(

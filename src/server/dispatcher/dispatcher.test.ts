@@ -11,9 +11,9 @@ import type { CellId, InstanceGuid, ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { actualKey, desiredKey, serverKey } from '../../store/core/keys.ts';
 import { createReplica } from '../../store/follow-replica.ts';
+import { reportsAtOnce } from '../cell-commits.ts';
 import type { Dispatcher } from '../context.ts';
 import { LiveMetrics } from '../live-metrics.ts';
-import { reportsAtOnce } from './cell-commits.ts';
 import { createDispatcher } from './dispatcher.ts';
 
 const web = 'web' as ProcessGuid;

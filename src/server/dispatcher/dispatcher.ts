@@ -4,8 +4,8 @@
  */
 
 import { linkCodes, type StreamRequest } from '../../api/cells/cell-protocol.ts';
-import type { RoutingMessage } from '../../api/services/service-list.ts';
-import type { SinkReport } from '../../api/sinks/sink-protocol.ts';
+import type { SinkReport } from '../../api/log-sinks/sink-protocol.ts';
+import type { RoutingMessage } from '../../api/networking/service-list.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
@@ -17,14 +17,14 @@ import type { CellId } from '../../model/ids.ts';
 import type { Bbs } from '../../store/bbs.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import type { Replica } from '../../store/replica.ts';
+import { type CommitQueue, commitQueue, reportsAtOnce } from '../cell-commits.ts';
+import { type CellEvents, createCellEvents } from '../cell-events.ts';
 import type { CellContacts, Dispatcher, LateCell } from '../context.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
+import { ServiceFeed } from '../networking/service-feed.ts';
 import { EdgeFeed } from '../routes/feed.ts';
-import { ServiceFeed } from '../services/service-feed.ts';
 import type { Vault } from '../vault.ts';
-import { type CommitQueue, commitQueue, reportsAtOnce } from './cell-commits.ts';
 import { CellContactTracker } from './cell-contacts.ts';
-import { type CellEvents, createCellEvents } from './cell-events.ts';
 import { CellLink } from './cell-link.ts';
 import { type StreamRoom, streamRoom } from './cell-streams.ts';
 import { ReportQueue } from './report-queue.ts';

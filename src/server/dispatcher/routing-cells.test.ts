@@ -7,7 +7,7 @@ import { memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { type StateReplica, stateReplica } from '../../../test/kit/store/state-replica.ts';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { ServerMessage } from '../../api/cells/cell-protocol.ts';
-import type { ServicesMessage } from '../../api/services/service-list.ts';
+import type { ServicesMessage } from '../../api/networking/service-list.ts';
 import { seededRng } from '../../base/core/rng.ts';
 import { serviceAddresses } from '../../model/cell.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';

@@ -3,14 +3,14 @@
  * connections there. A cell that does not follow in time holds up nobody.
  */
 
-import type { RoutingMessage } from '../../api/services/service-list.ts';
+import type { RoutingMessage } from '../../api/networking/service-list.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import { serviceAddresses } from '../../model/cell.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { Replica } from '../../store/replica.ts';
 import type { LateCell } from '../context.ts';
-import type { ServiceFeed } from '../services/service-feed.ts';
+import type { ServiceFeed } from '../networking/service-feed.ts';
 import { newServerGraceMs } from './cell-contacts.ts';
 
 export const lateAfterMs = 10_000;

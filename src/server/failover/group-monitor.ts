@@ -15,16 +15,16 @@ import { volumeText } from '../../model/volume-use.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { copiesHint } from '../mirror/eligibility.ts';
-import { MirrorMonitor } from '../mirror/monitor.ts';
 import { changeVolumes } from '../volumes/change.ts';
+import { StandbyPreparer } from '../volumes/standby-preparer.ts';
 import { failOver } from '../volumes/takeover.ts';
 import { withEarlierStandbys } from '../volumes/targets.ts';
 import { pursueHandover } from './handover.ts';
 import { askTimeoutMs, type HomeProbes } from './home-probes.ts';
+import { copiesHint } from './mirror/eligibility.ts';
+import { MirrorMonitor } from './mirror/monitor.ts';
 import { type Group, recordedObstacle, standbyObstacle } from './obstacles.ts';
 import { withCurrentPair } from './pairing.ts';
-import { StandbyPreparer } from './standby-preparer.ts';
 
 const checkEveryMs = { homeDown: 1_000, unready: 3_000, ready: 10_000, manual: 30_000 };
 

@@ -11,6 +11,11 @@ import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { besideHandlers } from '../volumes/beside.ts';
+import { changeVolumes } from '../volumes/change.ts';
+import { existingVolume } from '../volumes/lookup.ts';
+import { pauseFacts } from '../volumes/pause-facts.ts';
+import { refuseFixed, togetherWith } from '../volumes/targets.ts';
 import {
   fallbackWarning,
   mirrorCostText,
@@ -18,12 +23,7 @@ import {
   planDatabase,
   refuseDroppingMirror,
   replicasWarning,
-} from '../mirror/eligibility.ts';
-import { besideHandlers } from '../volumes/beside.ts';
-import { changeVolumes } from '../volumes/change.ts';
-import { existingVolume } from '../volumes/lookup.ts';
-import { pauseFacts } from '../volumes/pause-facts.ts';
-import { refuseFixed, togetherWith } from '../volumes/targets.ts';
+} from './mirror/eligibility.ts';
 import type { Group } from './obstacles.ts';
 import {
   bindMountWarnings,

@@ -8,8 +8,8 @@ import { blockedPairOf, isEngineDown } from '../../store/core/failover.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { startMove } from '../volumes/copy-handlers.ts';
+import { askToBlock, canHandOver, pairIdOf } from '../volumes/home-block.ts';
 import { chooseDestination, refuseSources } from '../volumes/move-plan.ts';
-import { askToBlock, canHandOver, pairIdOf } from './home-block.ts';
 import type { Group } from './obstacles.ts';
 
 const retryMs = 60_000;

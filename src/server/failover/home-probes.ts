@@ -1,5 +1,5 @@
 /** Probes a volume's home from other hosts, and checks that the responses really come from the home. */
-import { neighboursOf } from '../../api/services/neighbours.ts';
+import { neighboursOf } from '../../api/networking/neighbours.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { alivePort } from '../../model/reserved-ports.ts';

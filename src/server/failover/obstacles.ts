@@ -1,46 +1,30 @@
 /** Why a group of volumes cannot fail over. */
+
 import type { StandbyAnswer } from '../../api/failover/protocol.ts';
 import { rebootDelayMs } from '../../api/failover/rules.ts';
 import { damageText } from '../../api/volumes/copy-checks.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { exactSpan, spanOf } from '../../base/core/words.ts';
-import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
-import { boundDirectory } from '../../model/host-mounts.ts';
-import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import type { CellId } from '../../model/ids.ts';
 import { majorityOf } from '../../model/quorum.ts';
 import { alivePort, copyPort } from '../../model/reserved-ports.ts';
 import { stormsOf } from '../../model/roster.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { FailoverObstacle, FailoverPair } from '../../model/volume-failover.ts';
-import { type Mounting, volumesOf, volumeText } from '../../model/volume-use.ts';
-import { lrpOf } from '../../store/core/definitions.ts';
+import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { mountersOf, volumeOf } from '../../store/core/volumes.ts';
+import { unfenceableOn } from '../mounts/fencing.ts';
 import { laterStateProblem } from '../volumes/later-state.ts';
 import { hasSet } from '../volumes/targets.ts';
 
 /** The first volume has a failover setting if any does. */
 export type Group = readonly [Volume, ...Volume[]];
-export type Workload = Mounting & Pick<DesiredLrpSpec, 'networkMode'> & { readonly guid: string };
 
 export const serversMin = 3;
 export const addServersHint =
   "add hosts with 'skep host add' until there are three, and check them with 'skep server ls'";
 
 const showHint = (volume: Volume): string => `for details: skep volume show ${volumeText(volume)}`;
-
-/** A fence blocks a container's own address, so it cannot stop these workloads. */
-export function whyUnfenceable(state: Pick<ClusterState, 'volumes'>, work: Workload): string | undefined {
-  if (work.networkMode === 'host') return `${work.guid} uses host networking, so Skep cannot fence it`;
-
-  const isExternal = (volume: Volume | undefined) => volume?.driver !== undefined && !boundDirectory(volume);
-  const shared = volumesOf(work).find(
-    (use) => use.mount.readOnly !== true && isExternal(volumeOf(state, use)),
-  );
-  return (
-    shared && `${work.guid} also writes to the external volume ${volumeText(shared)}, which Skep cannot fence`
-  );
-}
 
 /** Everything that the records alone can tell. */
 export function recordedObstacle(
@@ -80,18 +64,6 @@ function settingObstacle(state: ClusterState, volume: Volume, lead: Volume): Fai
     ? undefined
     : { text, hint: `change that service, or disable failover: skep volume failover ${name} off` };
 }
-
-export const unfenceableOn = (state: ClusterState, volume: Volume): string[] =>
-  workloadsOn(state, volume).flatMap((work) => whyUnfenceable(state, work) ?? []);
-
-/** Uses the definitions that are running, which an update may not have replaced yet. */
-const workloadsOn = (state: ClusterState, volume: Volume): Workload[] =>
-  mountersOf(state, volume).flatMap(({ guid, instance }): Workload | [] => {
-    if (instance === undefined) return state.tasks.get(guid as TaskGuid)?.value ?? [];
-
-    const actual = state.actual.get(guid as ProcessGuid)?.get(instance.index)?.[instance.slot]?.value;
-    return (actual && lrpOf(state, actual)) ?? [];
-  });
 
 function copyObstacle(state: ClusterState, volume: Volume, lead: Volume): FailoverObstacle | undefined {
   const [copy, leadCopy] = [standbyCopyOf(volume), standbyCopyOf(lead)];

@@ -1,4 +1,5 @@
 /** What a plan says about enabling failover, and the setups that it rejects. */
+
 import { permitMs, syncIntervalMs } from '../../api/failover/rules.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -11,7 +12,9 @@ import type { FailoverSetting } from '../../model/volume-failover.ts';
 import { type StandbySetting, standbySettingSchema } from '../../model/volume-standby.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { addServersHint, serversMin, type Workload, whyUnfenceable } from './obstacles.ts';
+import type { Workload } from '../mounts/fencing.ts';
+import { whyUnfenceable } from '../mounts/fencing.ts';
+import { addServersHint, serversMin } from './obstacles.ts';
 
 export function refuseUnfitCluster(state: ClusterState): void {
   refuseOlderHosts(state, capabilities.failover);

@@ -4,13 +4,13 @@ import { inSlices } from '../../base/slices.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { Voter } from '../../model/quorum.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { isKnown } from '../cells/cells.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
-import { reasonOf, unhealthyInstances } from '../lrps/unhealthy.ts';
 import { seenServers } from '../quorum/servers.ts';
 import { addressViews } from '../routes/addresses.ts';
 import { hostState } from '../routes/host-state.ts';
+import { reasonOf, unhealthyInstances } from '../workloads/unhealthy.ts';
+import { isKnown } from './cells.ts';
 import { edgeFactsOf } from './on-host.ts';
 
 const unreadyMax = 1_000;

@@ -14,8 +14,8 @@ import type { ActualRef, ClusterState } from '../../store/core/state.ts';
 import { volumeOf, volumesOn } from '../../store/core/volumes.ts';
 import { askCell } from '../ask-cell.ts';
 import { type ApiContext, type Call, currentState } from '../context.ts';
-import { crashWords } from '../lrps/unhealthy.ts';
 import { addressViews } from '../routes/addresses.ts';
+import { crashWords } from '../workloads/unhealthy.ts';
 import type { EdgeFacts, UnmovableLrp } from './core/survival.ts';
 
 /** Throws `Unavailable` while this server's copy is old, because that may miss work or a volume on the host. */

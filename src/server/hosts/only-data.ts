@@ -7,10 +7,10 @@ import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { hasMounts, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { readRevision } from '../applications/records.ts';
 import type { ApiContext } from '../context.ts';
-import { directoryAdvice, placesOnCells, possibleCells } from '../volumes/data-places.ts';
-import { withImageData } from '../volumes/image-data.ts';
+import { directoryAdvice, placesOnCells, possibleCells } from '../mounts/data-places.ts';
+import { withImageData } from '../mounts/image-data.ts';
+import { readRevision } from '../records/applications.ts';
 
 export async function dataOnlyOn(
   context: ApiContext,

@@ -12,7 +12,7 @@ import {
 import { buildDrained, builtAt, type ClusterRecords } from '../../../test/kit/builders.ts';
 import { buildVolume, mountOf, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import type { CellId } from '../../model/ids.ts';
-import { RouteErrors } from '../routes/route-errors.ts';
+import { RouteErrors } from '../status/route-errors.ts';
 
 const minute = 60_000;
 const db = (instance: object, home: string, volume = {}): ClusterRecords[] => [

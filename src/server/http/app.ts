@@ -8,7 +8,6 @@ import type { Duplex } from 'node:stream';
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify';
 import { authorize, authorizeLimited, seesValues } from '../../api/access.ts';
 import { type RouteName, routes } from '../../api/endpoints.ts';
-import { withoutValues } from '../../api/lrps/hidden-values.ts';
 import {
   type Limit,
   limitOf,
@@ -18,10 +17,11 @@ import {
   trustHeader,
 } from '../../api/paths.ts';
 import { validate } from '../../api/validation.ts';
+import { withoutValues } from '../../api/workloads/hidden-values.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { hasHostRole, type Right } from '../../model/identity.ts';
+import { limitedCall } from '../access/limited-call.ts';
 import type { Handler } from '../context.ts';
-import { limitedCall } from '../limits/limited-call.ts';
 import { outerServers } from '../mesh/outer-addresses.ts';
 import { refuseInDrill } from '../recovery/core/drill-routes.ts';
 import { serveBackup } from './backup.ts';

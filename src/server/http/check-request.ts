@@ -7,10 +7,10 @@ import { routes } from '../../api/endpoints.ts';
 import { limitOf, paths, socketPaths } from '../../api/paths.ts';
 import { validate } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { limitedCall } from '../access/limited-call.ts';
+import { limitedSocket } from '../access/sockets.ts';
+import { prepareImport } from '../backups/volumes/archives.ts';
 import type { ApiContext, Call, Handler } from '../context.ts';
-import { limitedCall } from '../limits/limited-call.ts';
-import { limitedSocket } from '../limits/sockets.ts';
-import { prepareImport } from '../volumes/backups/archives.ts';
 import { DryRunPassed } from '../write.ts';
 
 type Schemas = Partial<Record<'params' | 'query' | 'body', z.ZodType>>;

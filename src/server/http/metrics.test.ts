@@ -9,7 +9,7 @@ import { systemClock } from '../../base/node/system-clock.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { desiredKey, presenceKey } from '../../store/core/keys.ts';
-import { readServer } from '../quorum/server-metrics.ts';
+import { readServer } from '../status/server-metrics.ts';
 import { meteredAccept } from './metrics.ts';
 import { tooSlowCode } from './outbox.ts';
 

@@ -1,6 +1,7 @@
 /** The handlers of all topics. A route without a handler does not compile. */
 
 import type { RouteName } from '../../api/endpoints.ts';
+import { grantHandlers } from '../access/grant-handlers.ts';
 import { alertHandlers } from '../alerts/handlers.ts';
 import { foreignHandlers } from '../applications/foreign.ts';
 import { applicationHandlers } from '../applications/handlers.ts';
@@ -12,33 +13,33 @@ import { revokeHandlers } from '../auth/revoke.ts';
 import { rotationHandlers } from '../auth/rotation.ts';
 import { tokenHandlers } from '../auth/tokens.ts';
 import { userHandlers } from '../auth/users.ts';
-import { appRestoreHandlers } from '../backups/app-restore/handlers.ts';
+import { listWatchedImages } from '../auto-update/view.ts';
 import { clusterBackupHandlers } from '../backups/handlers.ts';
-import { brainHandlers } from '../cells/brain.ts';
-import { cellHandlers } from '../cells/cells.ts';
-import { drainHandlers } from '../cells/drain.ts';
-import { inspectionHandlers } from '../cells/inspection.ts';
-import { usageHandlers } from '../cells/usage.ts';
+import { compareVolumeCopy } from '../backups/volumes/changed-files.ts';
+import { volumeBackupHandlers } from '../backups/volumes/handlers.ts';
 import type { Handler } from '../context.ts';
 import { failoverHandlers } from '../failover/handlers.ts';
-import { followHandlers } from '../follow/handlers.ts';
+import { followHandlers } from '../gitops/handlers.ts';
+import { brainHandlers } from '../hosts/brain.ts';
+import { cellHandlers } from '../hosts/cells.ts';
+import { drainHandlers } from '../hosts/drain.ts';
+import { inspectionHandlers } from '../hosts/inspection.ts';
 import { peerHandlers } from '../hosts/peers.ts';
 import { rebootHandlers } from '../hosts/reboot.ts';
 import { removalHandlers } from '../hosts/removal.ts';
+import { usageHandlers } from '../hosts/usage.ts';
 import { imageHandlers } from '../images/handlers.ts';
 import { registryHandlers } from '../images/registries.ts';
-import { grantHandlers } from '../limits/grant-handlers.ts';
-import { domainHandlers } from '../lrps/domains.ts';
-import { instanceHandlers } from '../lrps/instances.ts';
-import { lrpHandlers } from '../lrps/lrps.ts';
-import { taskHandlers } from '../lrps/tasks.ts';
+import { sinkHandlers } from '../log-sinks/handlers.ts';
 import { meshHandlers } from '../mesh/handlers.ts';
 import { pathHandlers } from '../mesh/path-handlers.ts';
 import { metricHandlers } from '../metrics/history.ts';
+import { serviceHandlers } from '../networking/handlers.ts';
 import { portHandlers } from '../ports/try-ports.ts';
 import { newerRecordHandlers } from '../quorum/newer-records.ts';
 import { serverHandlers } from '../quorum/servers.ts';
 import { storeHandlers } from '../quorum/store.ts';
+import { appRestoreHandlers } from '../recovery/app-restore/handlers.ts';
 import { recoveryHandlers } from '../recovery/handlers.ts';
 import { rehearsalHandlers } from '../rehearsals/handlers.ts';
 import { addressHandlers } from '../routes/address-handlers.ts';
@@ -47,18 +48,15 @@ import { httpsHandlers } from '../routes/https/handlers.ts';
 import { traceHandlers } from '../routes/trace.ts';
 import { scheduleHandlers } from '../schedules/handlers.ts';
 import { secretHandlers } from '../secrets/handlers.ts';
-import { serviceHandlers } from '../services/handlers.ts';
-import { sinkHandlers } from '../sinks/handlers.ts';
 import { debugHandlers } from '../status/debug-state.ts';
 import { questionHandlers } from '../status/questions.ts';
 import { statusHandlers } from '../status/status.ts';
-import { storyHandlers } from '../story/story.ts';
+import { storyHandlers } from '../timeline/story.ts';
 import { definitionHandlers } from '../updates/definitions.ts';
 import { restartHandlers } from '../updates/restarts.ts';
 import { steerHandlers } from '../updates/steer-update.ts';
 import { updateHandlers } from '../updates/updates.ts';
 import { viewHandlers } from '../views/handlers.ts';
-import { volumeBackupHandlers } from '../volumes/backups/handlers.ts';
 import { besideHandlers } from '../volumes/beside.ts';
 import { copyHandlers } from '../volumes/copy-handlers.ts';
 import { volumeHandlers } from '../volumes/handlers.ts';
@@ -66,6 +64,10 @@ import { keptDataHandlers } from '../volumes/kept-data.ts';
 import { renameHandlers } from '../volumes/rename-handlers.ts';
 import { takeoverHandlers } from '../volumes/takeover.ts';
 import { undoHandlers } from '../volumes/undo-handlers.ts';
+import { domainHandlers } from '../workloads/domains.ts';
+import { instanceHandlers } from '../workloads/instances.ts';
+import { lrpHandlers } from '../workloads/lrps.ts';
+import { taskHandlers } from '../workloads/tasks.ts';
 import { requestChecker } from './check-request.ts';
 
 export const operations: { readonly [N in RouteName]: Handler<N> } = {
@@ -98,6 +100,8 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...metricHandlers,
   ...storyHandlers,
   ...imageHandlers,
+  compareVolumeCopy,
+  listWatchedImages,
   ...registryHandlers,
   ...domainHandlers,
   ...instanceHandlers,

@@ -5,17 +5,17 @@
 import { z } from 'zod';
 import { type Caller, seesValues } from '../../api/access.ts';
 import type { WatchMessage, WatchQuery } from '../../api/endpoints.ts';
-import { withoutValues } from '../../api/lrps/hidden-values.ts';
+import { withoutValues } from '../../api/workloads/hidden-values.ts';
 import { pause } from '../../base/clock.ts';
 import type { Socket } from '../../base/socket.ts';
 import { defaults } from '../../model/defaults.ts';
 import { isAbout } from '../../model/event.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
+import { ownInstances } from '../access/sockets.ts';
 import type { ApiContext } from '../context.ts';
 import { instanceWithPull, lrpsTouched, startingOn, tasksTouched, taskWithPull } from '../images/pulls.ts';
-import { ownInstances } from '../limits/sockets.ts';
-import { cellView, lrpView } from '../rows.ts';
+import { cellView, lrpView } from '../views/rows.ts';
 import { createOutbox } from './outbox.ts';
 
 /** Keeps messages small enough for a WebSocket. The remaining rows of a large list follow as changes. */

@@ -19,7 +19,6 @@ import { gonePushes } from './census.ts';
 import { locatePushed } from './holders.ts';
 import { namedImages } from './named.ts';
 import { forgetPushes, listPushes, readPushed } from './pushed.ts';
-import { listWatchedImages } from './watch/view.ts';
 
 /** For all hosts together. The containerd store measures every image to list them, which can take many seconds. */
 const listDeadlineMs = 30_000;
@@ -252,7 +251,6 @@ const pruneImages: Handler<'pruneImages'> = async (context, { body: { cell, ids 
 export const imageHandlers = {
   listImages,
   listUnusedImages,
-  listWatchedImages,
   getPushedImage,
   pruneImages,
   removeImage,

@@ -3,8 +3,8 @@ import { inSlices } from '../../base/slices.ts';
 import { fullImageName, imagesToRun } from '../../model/image-name.ts';
 import { neededImages } from '../../store/core/needed-images.ts';
 import { keepsStrays as isRestoredLately } from '../../store/core/restore-plan.ts';
-import { readRevision } from '../applications/records.ts';
 import type { ApiContext } from '../context.ts';
+import { readRevision } from '../records/applications.ts';
 import { readPushed } from './pushed.ts';
 
 type Reading = Pick<ApiContext, 'replica' | 'bbs' | 'clock'>;

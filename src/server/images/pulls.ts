@@ -1,6 +1,6 @@
 /** Which instances and tasks wait for an image or run a step, and how far their cells are. */
 
-import type { InstanceView, TaskView } from '../../api/lrps/row-shapes.ts';
+import type { InstanceView, TaskView } from '../../api/workloads/row-shapes.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { pullOn, stepOn } from '../../model/cell.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';

@@ -1,5 +1,5 @@
 /** What a server says about the paths of the mesh, from its records and the reports of the hosts. */
-import type { TraceStep } from '../../api/services/service-shapes.ts';
+import type { TraceStep } from '../../api/networking/service-shapes.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
 import type { MeshLinks } from '../../model/quorum.ts';
 import type { ClusterState } from '../../store/core/state.ts';

@@ -21,7 +21,7 @@ import { awayCells } from '../away-cells.ts';
 import { currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { parseRouteName } from '../routes/name.ts';
-import { kindOf } from '../story/core/context.ts';
+import { kindOf } from '../timeline/core/context.ts';
 import { marksOf } from './marks.ts';
 
 /** All cells together send at most so many points, unless each sends only one series. */

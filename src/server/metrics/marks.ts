@@ -5,7 +5,7 @@ import { isAbout } from '../../model/event.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { historyOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { withLateCrashes } from '../story/core/outage.ts';
+import { withLateCrashes } from '../timeline/core/outage.ts';
 
 export function marksOf(
   state: ClusterState,

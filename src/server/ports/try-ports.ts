@@ -1,5 +1,5 @@
 /** Lets the hosts try the ports that they need from each other. A port counts as open only when a packet has arrived. */
-import type { TraceStep } from '../../api/services/service-shapes.ts';
+import type { TraceStep } from '../../api/networking/service-shapes.ts';
 import { check } from '../../api/status/doctor-shapes.ts';
 import type { ArrivedTry } from '../../api/status/port-tries.ts';
 import { splitPort } from '../../model/address.ts';

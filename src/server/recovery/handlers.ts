@@ -19,9 +19,9 @@ import { awaitedService, isOnItsWay } from '../../store/core/recovery.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { serviceHealth } from '../applications/service-health.ts';
+import { beginNewData, receivingCell } from '../backups/volumes/restore-job.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { sealedPut } from '../routes/https/sealed.ts';
-import { beginNewData, receivingCell } from '../volumes/backups/restore-job.ts';
+import { sealedPut } from '../records/sealed.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { decodeRecord, latestState, put, write } from '../write.ts';
 

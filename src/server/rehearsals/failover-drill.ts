@@ -11,10 +11,9 @@ import { isMirrored, periodicSyncOf, protectionOf } from '../../model/volume-pro
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { lrpsMounting } from '../../store/core/volumes.ts';
-import { existingApplication } from '../applications/records.ts';
-import { volumesIn } from '../applications/volumes.ts';
+import { lrpsMounting, volumesIn } from '../../store/core/volumes.ts';
 import { type ApiContext, currentState } from '../context.ts';
+import { existingApplication } from '../records/applications.ts';
 import { runningSubject, type Subject } from './subjects.ts';
 
 /** Ends a drill without a result. */

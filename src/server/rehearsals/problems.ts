@@ -1,13 +1,13 @@
 /** A copy is meant to fail, so nothing about it is a problem of the cluster. */
 
 import type { FoundProblem } from '../../api/status/problem.ts';
+import { withParts } from '../../base/core/with-parts.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { Counts } from '../../store/core/counts.ts';
 import { parseKey } from '../../store/core/keys.ts';
 import type { LrpGroup } from '../../store/core/lrp-watch.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { applicationsOf } from '../alerts/incidents/subjects.ts';
-import { withParts } from '../applications/refusals.ts';
+import { applicationsOf } from '../incidents/subjects.ts';
 
 const copiesIn = ({ rehearsals, desired }: ClusterState): Set<ProcessGuid> =>
   new Set(

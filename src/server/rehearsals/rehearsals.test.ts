@@ -8,7 +8,7 @@ import {
 } from '../../../test/kit/applications/application-world.ts';
 import type { ApplicationInput } from '../../model/application.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { watchProblems } from '../images/watch/view.ts';
+import { watchProblems } from '../auto-update/view.ts';
 import { uncounted } from './problems.ts';
 import { rehearsalsOf } from './records.ts';
 

@@ -1,6 +1,6 @@
 /** Starts the services of a copy in their order, and judges them as `skep up` would. */
 
-import { crashText } from '../../api/lrps/crash-text.ts';
+import { crashText } from '../../api/workloads/crash-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
@@ -10,11 +10,11 @@ import { clipReason } from '../../model/workload.ts';
 import { desiredKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
-import { lastLinesOf } from '../alerts/incidents/last-lines.ts';
 import { serviceHealth } from '../applications/service-health.ts';
 import { nextSteps } from '../applications/steps.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { createLrp } from '../lrps/lrps.ts';
+import { lastLinesOf } from '../incidents/last-lines.ts';
+import { createLrp } from '../workloads/lrps.ts';
 import { decodeRecord, put } from '../write.ts';
 import { drillPassedText } from './failover-drill.ts';
 import { changeRehearsal, conclude } from './records.ts';

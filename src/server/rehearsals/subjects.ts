@@ -11,10 +11,10 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
 import { askedFor } from '../applications/kept.ts';
-import { readRevision } from '../applications/records.ts';
+import { prepareFor } from '../applications/prepare-for.ts';
 import type { ComparedSecret } from '../applications/secrets.ts';
 import type { ApiContext, Call, HandlerInput } from '../context.ts';
-import { prepareFor } from '../limits/prepare-for.ts';
+import { readRevision } from '../records/applications.ts';
 
 export type ApplyRequest = HandlerInput<'planApplication'>['body'];
 

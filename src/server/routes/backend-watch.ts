@@ -1,6 +1,6 @@
 /** Finds routes whose services look healthy but cannot accept their traffic, even when no requests arrive. */
 
-import type { ListedInstance } from '../../api/services/service-list.ts';
+import type { ListedInstance } from '../../api/networking/service-list.ts';
 import { type FoundProblem, problem, withFewLines } from '../../api/status/problem.ts';
 import { pause } from '../../base/clock.ts';
 import { lookAt } from '../../base/core/advice.ts';
@@ -11,9 +11,9 @@ import type { RouteSpec } from '../../model/route.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type Asking, askCells } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
-import { listedInstance } from '../services/core/listed-service.ts';
-import { listenStep } from '../services/core/service-trace.ts';
-import { portAliasesOf } from '../updates/core/client-ports.ts';
+import { portAliasesOf } from '../networking/core/client-ports.ts';
+import { listedInstance } from '../networking/core/listed-service.ts';
+import { listenStep } from '../networking/core/service-trace.ts';
 import { isLiving, served } from './list.ts';
 import { instancesOf } from './ports.ts';
 

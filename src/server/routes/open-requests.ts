@@ -4,7 +4,7 @@
  */
 
 import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
-import { type OpenRequests } from '../../api/services/connection-shapes.ts';
+import { type OpenRequests } from '../../api/networking/connection-shapes.ts';
 import { requestWaitMsOf } from '../../model/cell-spec.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { edgeHosts } from '../../store/core/edge-hosts.ts';

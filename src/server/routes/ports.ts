@@ -7,10 +7,10 @@ import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { isWebPort, routeName } from '../../model/route.ts';
 import { tcpPortsOf } from '../../model/service.ts';
 import { canBeEdge, edgeHosts } from '../../store/core/edge-hosts.ts';
+import { recordsOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
-import { recordsOf } from '../rows.ts';
-import { refuseListeners } from '../services/listeners.ts';
+import { refuseListeners } from '../networking/listeners.ts';
 
 /** HAProxy has port 80 from the first route on, to tell that its host is alive. */
 export const hostPortsOf = ({ listen = 443 }: RoutePlace): number[] => [80, listen];

@@ -1,8 +1,8 @@
 /** Stores and removes routes. Each write reloads HAProxy on all edge hosts, so the routes of one command share one. */
 
-import { routeWithoutValues } from '../../api/lrps/hidden-values.ts';
 import type { PortsOf, RoutePlace } from '../../api/routes/route-change.ts';
 import { settingsOf, targetsText } from '../../api/routes/route-text.ts';
+import { routeWithoutValues } from '../../api/workloads/hidden-values.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { hasLaterFields, type Route, type RouteSpec, routeName } from '../../model/route.ts';
@@ -11,7 +11,7 @@ import { edgeHosts } from '../../store/core/edge-hosts.ts';
 import { routeKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { refuseRemoved } from '../lrps/lrps.ts';
+import { refuseRemoved } from '../lookup.ts';
 import { decodeRecord, put, putEvent, type Written, write } from '../write.ts';
 import { containerPortsOf, newPorts, refuseLrpPorts, routedPorts } from './ports.ts';
 

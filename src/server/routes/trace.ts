@@ -1,19 +1,19 @@
 /** Follows a request: from the name over the edge hosts and the certificate to the instances. */
 
-import { asleepWords, isAsleep } from '../../api/lrps/autoscale-text.ts';
-import { routeWithoutValues } from '../../api/lrps/hidden-values.ts';
+import type { TraceStep } from '../../api/networking/service-shapes.ts';
 import { certificateText } from '../../api/routes/certificate-view.ts';
 import type { EdgeView, RouteView } from '../../api/routes/edge-routes.ts';
 import { hostsText, settingsOf, targetsText } from '../../api/routes/route-text.ts';
-import type { TraceStep } from '../../api/services/service-shapes.ts';
+import { asleepWords, isAsleep } from '../../api/workloads/autoscale-text.ts';
+import { routeWithoutValues } from '../../api/workloads/hidden-values.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { ipAddress } from '../../model/ip.ts';
 import { type Route, routeName } from '../../model/route.ts';
 import { httpsSettingsOf } from '../../store/core/route-certificates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { outageHeadline } from '../failover/outage.ts';
+import { traceInstances } from '../networking/handlers.ts';
+import { outageHeadline } from '../outages/outage.ts';
 import { tryRoute } from '../ports/try-ports.ts';
-import { traceInstances } from '../services/handlers.ts';
 import { isLiving, served } from './list.ts';
 import { noSuchRoute, parseVisit, routeFor } from './name.ts';
 import { edgeView, loginProblem, routeViewer } from './view.ts';

@@ -1,9 +1,9 @@
 /** Routes and edge hosts as operators see them: the records, with what the hosts report. */
 
-import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import type { EdgeView, RouteView, Traffic } from '../../api/routes/edge-routes.ts';
 import type { EdgeGap } from '../../api/routes/edge-shapes.ts';
 import { closes } from '../../api/status/in-force.ts';
+import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { outerOf } from '../../model/address.ts';
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
@@ -14,8 +14,8 @@ import { addressAt } from '../../model/service.ts';
 import { canBeEdge, chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
-import { listedInstance } from '../services/core/listed-service.ts';
-import { portAliasesOf } from '../updates/core/client-ports.ts';
+import { portAliasesOf } from '../networking/core/client-ports.ts';
+import { listedInstance } from '../networking/core/listed-service.ts';
 import type { EdgeReport } from './feed.ts';
 import { hostState, tooOld } from './host-state.ts';
 import { certificateViews } from './https/views.ts';

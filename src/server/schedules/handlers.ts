@@ -1,15 +1,15 @@
 /** Lists, stores, pauses, runs and removes schedules. loop.ts starts their runs. */
 
 import { authorize } from '../../api/access.ts';
-import { likeSidecar, requireSidecar } from '../../api/lrps/sidecar-text.ts';
 import { lineOf } from '../../api/status/problem.ts';
+import { likeSidecar, requireSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import { argsOf, isLineInOneWord, type Job, runName, type Schedule } from '../../model/schedule.ts';
 import { type ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchLrp, sidecarService } from '../lookup.ts';
-import { specLike } from '../lrps/task-like.ts';
+import { specLike } from '../workloads/task-like.ts';
 import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { taskOfRun } from './job-task.ts';
 import { isAheadOfClock, obstacleOf } from './obstacles.ts';

@@ -1,5 +1,5 @@
 /** Makes the task of one run, from what the cluster has now. */
-import { requireSidecar } from '../../api/lrps/sidecar-text.ts';
+import { requireSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { instanceName, type TaskGuid } from '../../model/ids.ts';
 import type { Job, Schedule } from '../../model/schedule.ts';
@@ -7,10 +7,10 @@ import { desireTask, type Task, type TaskSpec, taskSpecSchema } from '../../mode
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
-import { specLike } from '../lrps/task-like.ts';
-import { admitTask } from '../lrps/tasks.ts';
+import { admitTaskMounts } from '../mounts/admit.ts';
 import { pinSecrets } from '../secrets/pin.ts';
-import { admitTaskMounts } from '../volumes/admit.ts';
+import { specLike } from '../workloads/task-like.ts';
+import { admitTask } from '../workloads/tasks.ts';
 import { instanceFor, noInstanceText, serviceFault } from './obstacles.ts';
 
 /** Throws why the job cannot run. */

@@ -1,7 +1,7 @@
 /** The runs in the record of a schedule: how they ended, and which of them stay. All of it is pure. */
 
-import { taskFailureText } from '../../api/lrps/crash-text.ts';
 import { nextRun } from '../../api/schedules/calendar.ts';
+import { taskFailureText } from '../../api/workloads/crash-text.ts';
 import { clipped } from '../../base/core/text.ts';
 import type { Millis, TaskGuid } from '../../model/ids.ts';
 import { isBad, type Run, type Schedule, scheduleLimits } from '../../model/schedule.ts';

@@ -16,8 +16,8 @@ import type { CellContext } from '../cell-report.ts';
 import type { ApiContext } from '../context.ts';
 import { createContext } from '../create-context.ts';
 import { AssignmentTracker } from '../dispatcher/cell-assignments.ts';
+import { beginDueUpdates } from '../updates/secret-updater.ts';
 import { put } from '../write.ts';
-import { beginDueUpdates } from './updater.ts';
 import { valueForCell } from './values.ts';
 
 const fixture = cliFixture();

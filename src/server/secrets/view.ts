@@ -8,7 +8,7 @@ import { historyOf } from '../../store/core/definitions.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import { dueSecrets, type Need, whySkipped } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { isApplying } from '../applications/records.ts';
+import { isApplying } from '../records/applications.ts';
 import { passwordWarning } from './database-password.ts';
 import { wayToNewVersion } from './one-shot.ts';
 

@@ -4,9 +4,9 @@ import { isInstanceCount, problemGroups, problemKey } from '../../api/status/pro
 import type { Problem } from '../../api/status/status-shapes.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { Causes } from '../alerts/incidents/causes.ts';
-import { lostWork } from '../alerts/incidents/incidents.ts';
-import { unhealthyInstances } from '../lrps/unhealthy.ts';
+import { Causes } from '../incidents/causes.ts';
+import { lostWork } from '../incidents/incidents.ts';
+import { unhealthyInstances } from '../workloads/unhealthy.ts';
 
 export function withCauses(state: ClusterState, found: readonly FoundProblem[], now: Millis): FoundProblem[] {
   const failing = new Map(

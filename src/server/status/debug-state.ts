@@ -3,7 +3,7 @@
  * can load it. It also contains the environment variables of LRPs.
  */
 
-import { withoutValues } from '../../api/lrps/hidden-values.ts';
+import { withoutValues } from '../../api/workloads/hidden-values.ts';
 import { withoutNotes } from '../../model/cell.ts';
 import { shownUrl } from '../../model/step-tree.ts';
 import {

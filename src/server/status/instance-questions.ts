@@ -1,6 +1,7 @@
 /** Asks cells what they are doing with instances. The deadline is short, so a silent cell does not delay the answer. */
-import { type ActivityAnswer } from '../../api/lrps/instance-activity.ts';
+
 import type { CellQuestion } from '../../api/status/why-groups.ts';
+import { type ActivityAnswer } from '../../api/workloads/instance-activity.ts';
 import { type Asking, askCells } from '../ask-cell.ts';
 
 /**

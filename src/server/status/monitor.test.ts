@@ -21,11 +21,11 @@ import type { CellId } from '../../model/ids.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { serverKey } from '../../store/core/keys.ts';
 import { recordPuts } from '../auth/records.ts';
-import { DiskTrends } from '../cells/disk-trends.ts';
 import type { ApiContext } from '../context.ts';
-import { RouteErrors } from '../routes/route-errors.ts';
+import { DiskTrends } from '../hosts/disk-trends.ts';
 import { Monitor } from './monitor.ts';
 import { readProblems } from './problem-metrics.ts';
+import { RouteErrors } from './route-errors.ts';
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
 

@@ -8,13 +8,13 @@ import { pause } from '../../base/clock.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ExpiryOptions, ExpiryWatch } from '../auth/expiry-watch.ts';
-import { diskSampleMs } from '../cells/core/disk-trend.ts';
-import { DiskTrends } from '../cells/disk-trends.ts';
 import type { Dispatcher } from '../context.ts';
+import { diskSampleMs } from '../hosts/core/disk-trend.ts';
+import { DiskTrends } from '../hosts/disk-trends.ts';
 import { type CensusContext, ImageCensus } from '../images/census.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
 import { BackendWatch } from '../routes/backend-watch.ts';
-import { RouteErrors } from '../routes/route-errors.ts';
+import { RouteErrors } from './route-errors.ts';
 
 export interface MonitorOptions extends CensusContext, Pick<ExpiryOptions, 'authorities'> {
   readonly dispatcher: CensusContext['dispatcher'] & Pick<Dispatcher, 'edge'>;

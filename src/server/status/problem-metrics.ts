@@ -1,8 +1,8 @@
 /** Gives Prometheus the problems that Skep's own alerts would send, so that both have the same conditions. */
 import { listedMax } from '../../api/status/problem.ts';
 import type { Metrics } from '../../base/core/metrics.ts';
-import { incidentsOf } from '../alerts/incidents/incidents.ts';
 import type { ApiContext } from '../context.ts';
+import { incidentsOf } from '../incidents/incidents.ts';
 import { serverHealth } from '../quorum/server-health.ts';
 import { findProblems } from './problems.ts';
 

@@ -6,15 +6,26 @@ import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { alertProblems } from '../alerts/problems.ts';
 import { verdictProblems } from '../applications/verdict/reports.ts';
+import { watchProblems } from '../auto-update/view.ts';
 import { clusterBackupProblems } from '../backups/core/problems.ts';
-import { diskProblems, hostProblems } from '../cells/core/host-problems.ts';
-import { drainProblems, lostCellProblems, reachProblems, zoneProblems } from '../cells/problems.ts';
 import type { ApiContext } from '../context.ts';
-import { withOutage } from '../failover/outage.ts';
-import { followProblems } from '../follow/core/problems.ts';
-import { upkeepProblems } from '../hosts/problems.ts';
-import { watchProblems } from '../images/watch/view.ts';
-import { missedStartProblems } from '../lrps/missed-starts.ts';
+import { followProblems } from '../gitops/core/problems.ts';
+import { diskProblems, hostProblems } from '../hosts/core/host-problems.ts';
+import { drainProblems, lostCellProblems, reachProblems, zoneProblems } from '../hosts/problems.ts';
+import { upkeepProblems } from '../hosts/upkeep-problems.ts';
+import { sinkProblems } from '../log-sinks/core/problems.ts';
+import { sinksSeen } from '../log-sinks/handlers.ts';
+import { meshProblems, trulyUnreached } from '../mesh/path-handlers.ts';
+import { loopbackProblems } from '../networking/service-lacks.ts';
+import { withOutage } from '../outages/outage.ts';
+import { storeBackupProblems, storeFullProblems } from '../quorum/problems.ts';
+import { followedLeader, isLeaderless, type ServerHealth } from '../quorum/server-health.ts';
+import { withoutCopies } from '../rehearsals/problems.ts';
+import { addressProblems, certificateProblems, loginProblems } from '../routes/problems.ts';
+import { scheduleProblems } from '../schedules/problems.ts';
+import { updateProblems } from '../updates/problems.ts';
+import { allVolumeProblems } from '../volumes/problems.ts';
+import { missedStartProblems } from '../workloads/missed-starts.ts';
 import {
   callbackProblems,
   instanceProblems,
@@ -22,18 +33,7 @@ import {
   memoryProblems,
   placementProblems,
   taskProblems,
-} from '../lrps/problems.ts';
-import { meshProblems, trulyUnreached } from '../mesh/path-handlers.ts';
-import { storeBackupProblems, storeFullProblems } from '../quorum/problems.ts';
-import { followedLeader, isLeaderless, type ServerHealth } from '../quorum/server-health.ts';
-import { withoutCopies } from '../rehearsals/problems.ts';
-import { addressProblems, certificateProblems, loginProblems } from '../routes/problems.ts';
-import { scheduleProblems } from '../schedules/problems.ts';
-import { loopbackProblems } from '../services/service-lacks.ts';
-import { sinkProblems } from '../sinks/core/problems.ts';
-import { sinksSeen } from '../sinks/handlers.ts';
-import { updateProblems } from '../updates/problems.ts';
-import { allVolumeProblems } from '../volumes/problems.ts';
+} from '../workloads/problems.ts';
 
 /** Causes come before their effects. It asks nobody, so it also works without a majority. */
 export const findProblems = (context: ApiContext, state: ClusterState, health: ServerHealth, now: Millis) =>

@@ -2,13 +2,13 @@
 
 import { seesValues } from '../../api/access.ts';
 import { watchDifferences } from '../../api/images/watch-text.ts';
-import { autoscaleDifferences } from '../../api/lrps/autoscale-text.ts';
-import { hiddenDifference, hiddenWords } from '../../api/lrps/hidden-values.ts';
-import { serviceDifferences } from '../../api/services/service-diff.ts';
+import { serviceDifferences } from '../../api/networking/service-diff.ts';
 import type { Difference, Plan, PlanRequest } from '../../api/status/plan-shapes.ts';
 import { explain } from '../../api/status/why.ts';
 import { questionsOf } from '../../api/status/why-groups.ts';
 import { differencesOf } from '../../api/updates/definition-diff.ts';
+import { autoscaleDifferences } from '../../api/workloads/autoscale-text.ts';
+import { hiddenDifference, hiddenWords } from '../../api/workloads/hidden-values.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -18,33 +18,32 @@ import { type Sidecar } from '../../model/sidecar.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { unfinishedTask } from '../../store/core/unfinished-task.ts';
 import { withLossVerdicts } from '../applications/verdict/reports.ts';
 import { autoscaleNotes, explainAutoscale } from '../autoscale/explain.ts';
-import { type ApiContext, type Call, currentState, type Handler, type Question } from '../context.ts';
-import { outageHeadline } from '../failover/outage.ts';
+import { withRestores } from '../backups/volumes/why.ts';
+import { type ApiContext, type Call, currentState, type Handler, planOf } from '../context.ts';
 import { imageOutlook, pinRequested } from '../images/images.ts';
 import { sidecarNotes, withPinnedSidecars } from '../images/sidecars.ts';
-import { noSuchLrp } from '../lookup.ts';
-import { refuseRemoved } from '../lrps/lrps.ts';
-import { refusedScheduleNotes } from '../lrps/without-sidecars.ts';
+import { noSuchLrp, refuseRemoved } from '../lookup.ts';
+import { leftDataWarning, mountedDataLeft } from '../mounts/data-places.ts';
+import { directoriesAtStake, imageDirectories, leavingNotes } from '../mounts/image-data.ts';
+import { admitNewVolumes } from '../mounts/known.ts';
+import { movedMounts } from '../mounts/moved-mounts.ts';
+import { mountNotes } from '../mounts/notes.ts';
+import { snapshotOutlook } from '../mounts/undo-plan.ts';
+import { admitService } from '../networking/admit-service.ts';
+import { outageHeadline } from '../outages/outage.ts';
 import { awayEdgeWarnings } from '../routes/host-state.ts';
 import { endedJobWarnings } from '../schedules/inside.ts';
 import { passwordWarnings } from '../secrets/database-password.ts';
-import { admitService } from '../services/admit-service.ts';
 import { drainWarnings } from '../updates/at-risk.ts';
-import { unfinishedTask } from '../updates/unfinished-task.ts';
 import { requestedUpdate } from '../updates/update-request.ts';
 import { leftOutBefore, taskBefore, taskName } from '../updates/update-task.ts';
-import { withRestores } from '../volumes/backups/why.ts';
-import { leftDataWarning, mountedDataLeft } from '../volumes/data-places.ts';
-import { directoriesAtStake, imageDirectories, leavingNotes } from '../volumes/image-data.ts';
-import { admitNewVolumes } from '../volumes/known.ts';
-import { movedMounts } from '../volumes/moved-mounts.ts';
-import { mountNotes } from '../volumes/notes.ts';
-import { snapshotOutlook } from '../volumes/undo-plan.ts';
+import { rolloutView } from '../views/rollouts.ts';
 import { homesText, withAges } from '../volumes/why.ts';
+import { refusedScheduleNotes } from '../workloads/without-sidecars.ts';
 import { askWhatCellsDo } from './instance-questions.ts';
-import { rolloutView } from './running-changes.ts';
 
 const why: Handler<'why'> = async (context, { params, query }, call) => {
   const state = await currentState(context, call.signal);
@@ -210,19 +209,6 @@ function historyWarnings(state: ClusterState, next: DesiredLrp, running: Rollout
     ...(took === undefined ? [] : [took]),
     ...(failed === undefined ? [] : [`version ${generation} failed previously: ${failed.text}`]),
   ];
-}
-
-/** Throws `Unavailable` on a server without a planner, and the errors of the planner. */
-export async function planOf(
-  { planner, clock, server }: ApiContext,
-  state: ClusterState,
-  question: Question,
-  { signal }: Pick<Call, 'signal'>,
-): Promise<Plan> {
-  if (planner !== undefined) return planner.plan(state, question, clock, signal);
-  throw new SkepError('Unavailable', `planning is not available on server ${server}`, {
-    hint: 'try another server with --server HOST:PORT',
-  });
 }
 
 export const questionHandlers = { why, plan };

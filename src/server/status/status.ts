@@ -2,23 +2,24 @@
  * The handler of `skep status`. It answers from this server's copy of the state, so it also works without a majority.
  */
 
-import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import { countedNotes, firstLine } from '../../api/status/first-line.ts';
 import { problemLines, problemList } from '../../api/status/problem.ts';
 import { problemKinds } from '../../api/status/problem-codes.ts';
 import type { Headline, Problem, Status } from '../../api/status/status-shapes.ts';
+import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { verdictSummaries } from '../applications/verdict/reports.ts';
-import { awayCells, statusNotes, unheardRunning } from '../away-cells.ts';
+import { awayCells, unheardRunning } from '../away-cells.ts';
 import { hasSomethingToLose, lossOf } from '../backups/core/problems.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
-import { failedLately } from '../lrps/problems.ts';
 import { isLeaderless, serverHealth } from '../quorum/server-health.ts';
 import { quorumView } from '../quorum/servers.ts';
 import { realLrpCount, uncounted } from '../rehearsals/problems.ts';
+import { failedLately } from '../workloads/problems.ts';
 import { singleLines, withCauses } from './by-cause.ts';
 import { calmTexts } from './core/calm.ts';
+import { statusNotes } from './notes.ts';
 import { findProblems } from './problems.ts';
 import { runningChanges } from './running-changes.ts';
 

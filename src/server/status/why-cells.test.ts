@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import { buildActual, buildCell, buildDesired, clusterRecords } from '../../../test/kit/builders.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
-import type { InstanceActivity } from '../../api/lrps/instance-activity.ts';
+import type { InstanceActivity } from '../../api/workloads/instance-activity.ts';
 
 let server: ApiServer;
 beforeEach(async () => {

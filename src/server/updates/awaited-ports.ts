@@ -8,8 +8,8 @@ import { lrpAt } from '../../store/core/definitions.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import { askCells } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
+import { type ClientPort, otherClientPorts, portAliasesOf } from '../networking/core/client-ports.ts';
 import { instancesOf } from '../routes/ports.ts';
-import { type ClientPort, otherClientPorts, portAliasesOf } from './core/client-ports.ts';
 import type { PinnedRequest } from './update-request.ts';
 
 const askedInstancesMax = 2;

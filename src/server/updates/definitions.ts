@@ -1,17 +1,17 @@
 /** The history of an LRP: its last definitions, with their authors. */
 
 import { seesValues } from '../../api/access.ts';
-import { withEnvSince } from '../../api/lrps/hidden-values.ts';
+import { withEnvSince } from '../../api/workloads/hidden-values.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Put } from '../../store/bbs.ts';
 import { historyOf, inlineDefinition, surplusDefinitions } from '../../store/core/definitions.ts';
 import { definitionKey } from '../../store/core/keys.ts';
+import { recordsOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
 import { noSuchLrp } from '../lookup.ts';
-import { recordsOf } from '../rows.ts';
 import { put } from '../write.ts';
 
 const listDefinitions: Handler<'listDefinitions'> = async (context, { params: { guid } }, call) => {

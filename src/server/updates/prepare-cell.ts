@@ -7,9 +7,9 @@ import { imageToRun } from '../../model/image-name.ts';
 import { allMounts } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 import { hostDirectoriesOf } from '../../store/core/volumes.ts';
+import { directoryGrantsOf } from '../access/core/directory-grants.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
-import { directoryGrantsOf } from '../limits/core/directory-grants.ts';
 
 /** The cell itself gives up a pull that stalls. */
 const deadlineMs = 6 * 3_600_000;

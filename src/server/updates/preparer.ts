@@ -11,7 +11,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop } from '../leader-loop.ts';
-import { snapshotDue, writerFacts } from '../volumes/core/volume-snapshots.ts';
+import { snapshotDue, writerFacts } from '../mounts/core/volume-snapshots.ts';
 import { decodeRecord, put, write } from '../write.ts';
 import { prepareCell } from './prepare-cell.ts';
 

@@ -4,7 +4,7 @@ import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import { needOf, rolloutText } from '../../api/updates/rollout-text.ts';
 import { lookAt, type Way } from '../../base/core/advice.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { rolloutView } from '../status/running-changes.ts';
+import { rolloutView } from '../views/rollouts.ts';
 
 const steering = (guid: string): Way[] => [
   { text: 'continue', command: ['resume', guid] },

@@ -5,18 +5,18 @@ import { randomName } from '../../base/core/rng.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { type DesiredLrp, indexesText, isWanted, wantedInstances } from '../../model/desired-lrp.ts';
 import { instanceName } from '../../model/ids.ts';
-import { endRollout, type Rollout, watchEndOf } from '../../model/rollout.ts';
+import { endRollout, openRollout, type Rollout, watchEndOf } from '../../model/rollout.ts';
 import type { Put, StoredRecord } from '../../store/bbs.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
 import { olderServer } from '../../store/core/older-hosts.ts';
 import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler, type HandlerInput } from '../context.ts';
-import { livingLrp } from '../lrps/lrps.ts';
-import { leftDataWarning, mountedDataLeft } from '../volumes/data-places.ts';
+import { livingLrp } from '../lookup.ts';
+import { leftDataWarning, mountedDataLeft } from '../mounts/data-places.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { newestImages } from './newest-images.ts';
-import { goesOn, openRollout } from './update-request.ts';
+import { goesOn } from './update-request.ts';
 
 type RestartRequest = HandlerInput<'restart'>['body']['lrps'][number];
 

@@ -1,14 +1,15 @@
 /** Pauses an update, lets it continue, or returns to the definition before. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { Rollout, RolloutProblemCode } from '../../model/rollout.ts';
+import { openRollout } from '../../model/rollout.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
 import { continueUpdate, pauseUpdate, returnUpdate, type UpdateStep } from '../../store/core/updates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { pauseFollowing } from '../follow/records.ts';
-import { livingLrp } from '../lrps/lrps.ts';
-import { rolloutView } from '../status/running-changes.ts';
+import { livingLrp } from '../lookup.ts';
+import { pauseFollowing } from '../records/gitops.ts';
+import { rolloutView } from '../views/rollouts.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
-import { openRollout } from './update-request.ts';
 
 const putsOf = ({ next, lrp, failed }: UpdateStep) => [
   put(rolloutKey(next.guid), next),

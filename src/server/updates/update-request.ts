@@ -1,9 +1,9 @@
 /** What an update would make of an LRP, and why it is refused. The plan of an update asks the same. */
 
 import { watchDifferences } from '../../api/images/watch-text.ts';
-import { autoscaleDifferences, isAsleep } from '../../api/lrps/autoscale-text.ts';
-import { serviceDifferences } from '../../api/services/service-diff.ts';
+import { serviceDifferences } from '../../api/networking/service-diff.ts';
 import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
+import { autoscaleDifferences, isAsleep } from '../../api/workloads/autoscale-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { type Defined, definedBy } from '../../model/definition.ts';
@@ -24,15 +24,15 @@ import { volumeMounts } from '../../model/volume-use.ts';
 import { refuseAutoscale } from '../../store/core/autoscale.ts';
 import { historyOf, newNumber } from '../../store/core/definitions.ts';
 import { refuseScaling } from '../../store/core/every-cell.ts';
+import { recordsOf } from '../../store/core/lookups.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { refuseWatch } from '../images/watch/findings.ts';
+import { refuseWatch } from '../images/watch-findings.ts';
+import { admitMounts, refuseSwitch } from '../mounts/admit.ts';
+import { refuseReached } from '../networking/service-refusals.ts';
 import { refuseLostPort } from '../routes/ports.ts';
-import { recordsOf } from '../rows.ts';
 import { pinSecrets } from '../secrets/pin.ts';
-import { refuseReached } from '../services/service-refusals.ts';
-import { admitMounts, refuseSwitch } from '../volumes/admit.ts';
 
 export interface PinnedRequest extends UpdateRequest {
   /** Of the image in `change`, as `pinRequested` found it. */
@@ -155,10 +155,6 @@ export function goesOn(state: ClusterState, running: Rollout): SkepError {
     hint,
   });
 }
-
-/** The rollout, unless it has ended. */
-export const openRollout = (rollout: Rollout | undefined): Rollout | undefined =>
-  rollout?.ended === undefined ? rollout : undefined;
 
 interface Target {
   readonly defined: Defined;

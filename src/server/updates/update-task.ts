@@ -10,8 +10,8 @@ import { desireTask, type Task, taskSpecSchema } from '../../model/task.ts';
 import { networkRulesOf } from '../../model/task-like.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { refuseOlderTask } from '../lrps/missed-starts.ts';
-import { refuseBypass, sidecarsLeftOut } from '../lrps/without-sidecars.ts';
+import { refuseOlderTask } from '../workloads/missed-starts.ts';
+import { refuseBypass, sidecarsLeftOut } from '../workloads/without-sidecars.ts';
 
 const guidMaxChars = 100;
 

@@ -4,7 +4,7 @@
  */
 
 import type { HostMetrics } from '../../api/cells/usage-shapes.ts';
-import type { RowHealth } from '../../api/lrps/row-health.ts';
+import type { RowHealth } from '../../api/workloads/row-health.ts';
 import { outerOf } from '../../model/address.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { cellLabels } from '../../model/cell-labels.ts';
@@ -12,12 +12,12 @@ import type { CellSpec } from '../../model/cell-spec.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
 import { rootlessText } from '../../model/rootless.ts';
+import { memberOf, zoneOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
-import { cellView } from '../rows.ts';
 import { cellHealth } from './core/cell-health.ts';
 import { healthValues, type SourceContext } from './health.ts';
-import { memberOf, zoneOf } from './instances.ts';
+import { cellView } from './rows.ts';
 import { clipText, labelText, RosterChanges, rounded, type Values, type ViewSource } from './source.ts';
 
 interface Known {

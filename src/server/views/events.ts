@@ -1,8 +1,8 @@
 /** The list of events. */
 
 import { storyOfProblem } from '../../api/alerts/alert-story.ts';
-import { withoutExecArguments } from '../../api/lrps/hidden-values.ts';
 import { eventText } from '../../api/status/event-text.ts';
+import { withoutExecArguments } from '../../api/workloads/hidden-values.ts';
 import { type ClusterEvent, isAbout } from '../../model/event.ts';
 import { eventFacts } from '../../model/event-facts.ts';
 import { clipText, noLabels, type Scope, type ViewSource } from './source.ts';

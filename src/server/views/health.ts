@@ -1,6 +1,6 @@
 /** What the columns `health` and `why` need besides the records of a row. */
 
-import type { RowFacts, RowHealth } from '../../api/lrps/row-health.ts';
+import type { RowFacts, RowHealth } from '../../api/workloads/row-health.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { pullOn, stepOn } from '../../model/cell.ts';
 import type { CellId, Millis } from '../../model/ids.ts';

@@ -3,15 +3,15 @@
  * while.
  */
 
-import { instanceHealth, type RowHealth } from '../../api/lrps/row-health.ts';
 import { explainRefusal } from '../../api/status/why-instance.ts';
+import { instanceHealth, type RowHealth } from '../../api/workloads/row-health.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../model/address.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { isBound } from '../../model/instance-problem.ts';
-import type { RosterMember } from '../../model/roster.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ActualSlot } from '../../store/core/keys.ts';
+import { zoneOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
 import { healthValues, rowFacts, type SourceContext } from './health.ts';
@@ -65,18 +65,6 @@ function portsOf({ netInfo }: ActualLrp): string {
   if (netInfo === undefined || netInfo.ports.length === 0) return '';
   const ports = netInfo.ports.map(({ containerPort, hostPort }) => `${hostPort}→${containerPort}`);
   return clipText(withPort(outerOf(netInfo), ports.join(',')));
-}
-
-/** What the brain remembers about a cell. A cell may have the name of something that every object has. */
-export function memberOf(state: ClusterState, cellId: CellId): RosterMember | undefined {
-  const cells = state.roster?.value.cells ?? {};
-  return Object.hasOwn(cells, cellId) ? cells[cellId] : undefined;
-}
-
-/** The zone of a cell, even if the cell is away. */
-export function zoneOf(state: ClusterState, cellId: CellId | undefined): string {
-  if (cellId === undefined) return '';
-  return state.cells.get(cellId)?.value.zone ?? memberOf(state, cellId)?.zone ?? '';
 }
 
 function isInScope(actual: ActualLrp, { guid, cell, domain }: Scope): boolean {

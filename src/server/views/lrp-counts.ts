@@ -3,7 +3,7 @@
  * counted when somebody asks. For large ones the counts are kept, so that one change costs one step.
  */
 
-import type { LrpSituation } from '../../api/lrps/row-health.ts';
+import type { LrpSituation } from '../../api/workloads/row-health.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import {
@@ -13,9 +13,9 @@ import {
   isPast,
   serves,
 } from '../../model/instance-problem.ts';
+import { recordsOf } from '../../store/core/lookups.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
-import { recordsOf } from '../rows.ts';
 import { valuesOf } from './source.ts';
 
 /** One of the states in view-columns.ts. */

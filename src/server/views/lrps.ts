@@ -1,14 +1,14 @@
 /** The list of LRPs: how many instances are wanted, and how many there are. */
 
-import { isAsleep } from '../../api/lrps/autoscale-text.ts';
-import { lrpHealth, type RowHealth } from '../../api/lrps/row-health.ts';
-import { imageWithSidecars } from '../../api/lrps/sidecar-text.ts';
+import { isAsleep } from '../../api/workloads/autoscale-text.ts';
+import { lrpHealth, type RowHealth } from '../../api/workloads/row-health.ts';
+import { imageWithSidecars } from '../../api/workloads/sidecar-text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import { recordsOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsTouched } from '../images/pulls.ts';
-import { recordsOf } from '../rows.ts';
 import { healthValues, rowFacts, type SourceContext } from './health.ts';
 import type { LrpTally } from './lrp-counts.ts';
 import { Overview, servicesOf } from './overview.ts';

@@ -1,14 +1,14 @@
 /** The list of services: LRPs with an address. Each is as well as its LRP. */
 
-import type { ListedService } from '../../api/services/service-list.ts';
-import { portsText } from '../../api/services/service-text.ts';
+import type { ListedService } from '../../api/networking/service-list.ts';
+import { portsText } from '../../api/networking/service-text.ts';
 import { withPort } from '../../model/address.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { PublishedPort } from '../../model/service.ts';
+import { recordsOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { recordsOf } from '../rows.ts';
-import { listedHead, listedInstance } from '../services/core/listed-service.ts';
+import { listedHead, listedInstance } from '../networking/core/listed-service.ts';
 import type { SourceContext } from './health.ts';
 import { desiredOf, lrpsSource } from './lrps.ts';
 import { clipText, type ViewSource } from './source.ts';

@@ -1,7 +1,7 @@
 /** The list of tasks. */
 
-import { taskHealth } from '../../api/lrps/row-health.ts';
 import { explainRefusal } from '../../api/status/why-instance.ts';
+import { taskHealth } from '../../api/workloads/row-health.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
 import { callbackProblem } from '../../model/task-callback.ts';

@@ -6,8 +6,8 @@ import type { Volume } from '../../model/volume.ts';
 import { isSameVolume, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
-import { placesOnCells } from './data-places.ts';
-import { keptPlaces } from './kept-places.ts';
+import { placesOnCells } from '../mounts/data-places.ts';
+import { keptPlaces } from '../mounts/kept-places.ts';
 import { existingVolume } from './lookup.ts';
 import { togetherWith } from './targets.ts';
 

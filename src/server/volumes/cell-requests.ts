@@ -29,11 +29,17 @@ import {
   settleReport,
   slotOf,
 } from '../cell-report.ts';
+import {
+  snapshotDue,
+  type Writing,
+  withSnapshot,
+  withWriter,
+  writerFacts,
+} from '../mounts/core/volume-snapshots.ts';
+import { earlierData, foundSets } from '../mounts/found.ts';
+import { knownText, waysOn } from '../mounts/known-text.ts';
 import { put } from '../write.ts';
 import { withHostname, writtenVolumes } from './core/hostnames.ts';
-import { snapshotDue, type Writing, withSnapshot, withWriter, writerFacts } from './core/volume-snapshots.ts';
-import { earlierData, foundSets } from './found.ts';
-import { knownText, waysOn } from './known-text.ts';
 import { laterStateProblem } from './later-state.ts';
 import { olderImageProblem, olderTaskProblem, withLaterWriters } from './later-writers.ts';
 

@@ -1,5 +1,6 @@
 /** What one cell learns about volumes: those of which it holds data, and those without a home that its work mounts. */
 
+import type { AssignmentItem } from '../../api/cells/assignment-item.ts';
 import type { AssignedVolume, AssignedVolumes } from '../../api/volumes/volume-protocol.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isAsRestored, unfinishedCopies, type Volume } from '../../model/volume.ts';
@@ -8,7 +9,6 @@ import { newMirror } from '../../model/volume-mirror.ts';
 import { volumesOf } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf, volumesOn } from '../../store/core/volumes.ts';
-import type { AssignmentItem } from '../dispatcher/core/assignments.ts';
 
 export function volumesFor(
   state: ClusterState,

@@ -1,10 +1,11 @@
 /** Checks a copy just before it is activated. */
+
 import { checkTimeoutMs, withCheck } from '../../api/volumes/copy-checks.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import { askCell } from '../ask-cell.ts';
+import { whileHostIsUp } from '../away-cells.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { whileHostIsUp } from '../mirror/promotion.ts';
 import { changeVolumes } from './change.ts';
 
 /** Records the result, and returns the damage if there is any. Throws if the host does not respond. */

@@ -18,7 +18,7 @@ import { toolAnnotation } from '../../model/tool.ts';
 import type { Volume } from '../../model/volume.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { encode } from '../../store/core/codec.ts';
-import { decideCommit } from '../follow/core/decide.ts';
+import { decideCommit } from '../gitops/core/decide.ts';
 import { leaderLoops } from '../leader-loops.ts';
 
 /** `named`: a plan, a refusal or a reason to wait names the place. `kept`: nothing is said, and the instance stays with its data. */

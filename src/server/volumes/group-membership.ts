@@ -19,7 +19,7 @@ import {
   whySeparate,
 } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { unfenceableOn } from '../failover/obstacles.ts';
+import { unfenceableOn } from '../mounts/fencing.ts';
 import { hasSet } from './targets.ts';
 
 const rejoinBackoff = { firstMs: 120_000, maxMs: 6 * 3_600_000 };

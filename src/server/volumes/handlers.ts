@@ -13,12 +13,11 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { withDeletedVolumes } from '../backups/core/deleted-volumes.ts';
 import { currentState, type Handler } from '../context.ts';
-import { outageHeadline } from '../failover/outage.ts';
 import { noSuchCell } from '../lookup.ts';
+import { ensureVolume, startingEmpty } from '../mounts/admit.ts';
+import { foundSets } from '../mounts/found.ts';
+import { outageHeadline } from '../outages/outage.ts';
 import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
-import { ensureVolume, startingEmpty } from './admit.ts';
-import { compareVolumeCopy } from './changed-files.ts';
-import { foundSets } from './found.ts';
 import { existingVolume, noSuchVolume } from './lookup.ts';
 import { setRemoval, volumeRemoval } from './remove.ts';
 import { volumeView } from './view.ts';
@@ -130,4 +129,4 @@ const removeVolume: Handler<'removeVolume'> = async (context, { params, query },
   return { revision };
 };
 
-export const volumeHandlers = { listVolumes, getVolume, createVolume, removeVolume, compareVolumeCopy };
+export const volumeHandlers = { listVolumes, getVolume, createVolume, removeVolume };

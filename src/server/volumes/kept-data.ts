@@ -5,13 +5,13 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
-import { adoptVolumes } from '../applications/adopt.ts';
 import { askCell, askCells } from '../ask-cell.ts';
 import { awayCells } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
+import { keepsImageData } from '../mounts/image-data.ts';
 import { endDryRun, latestState, putEvent, write } from '../write.ts';
-import { keepsImageData } from './image-data.ts';
+import { adoptVolumes } from './adopt.ts';
 
 const deadlineMs = 15_000;
 

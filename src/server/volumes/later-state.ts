@@ -4,8 +4,8 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { laterSet, renamedSet } from './found.ts';
-import { stopCommands } from './known-text.ts';
+import { laterSet, renamedSet } from '../mounts/found.ts';
+import { stopCommands } from '../mounts/known-text.ts';
 
 export function laterStateProblem(state: ClusterState, volume: Volume): VolumeProblem | undefined {
   const later = laterSet(state, volume);

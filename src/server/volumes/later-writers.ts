@@ -21,8 +21,8 @@ import { historyOf, lrpAt, lrpOf } from '../../store/core/definitions.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
-import { missedStart } from '../lrps/missed-starts.ts';
-import { writerOf } from './core/volume-snapshots.ts';
+import { writerOf } from '../mounts/core/volume-snapshots.ts';
+import { missedStart } from '../workloads/missed-starts.ts';
 
 type LaterWriter = NonNullable<Volume['laterWriters']>[number];
 

@@ -2,7 +2,7 @@
 
 import { switchData, type Volume } from '../../model/volume.ts';
 import { imagesForMove } from '../../store/core/needed-images.ts';
-import { planSwitchover } from '../mirror/switchover.ts';
+import { planSwitchover } from '../failover/mirror/switchover.ts';
 import { type Delivery, type MovePart, type PartialMove, partialMove, sourceOf } from './move-part.ts';
 import type { RunningJob } from './running-job.ts';
 import { type Arrival, Transfer } from './transfer.ts';

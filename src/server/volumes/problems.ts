@@ -16,21 +16,28 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { waysWithoutHome } from '../../store/core/volume-ways.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
-import { handoverProblems } from '../failover/handover-problems.ts';
-import { lostWriteProblems } from '../failover/lost-writes.ts';
-import { fencedProblems, homeDownProblem, unprotectedProblems } from '../failover/problems.ts';
-import { blockedProblems, fallbackProblems, mirrorProblems } from '../mirror/problems.ts';
-import { restoredSettingsProblems } from './backups/restored-settings.ts';
-import { backupDueAt } from './backups/schedule.ts';
-import { earlierData, type Found, formerMirrorText, foundLabel, foundSets, laterSet } from './found.ts';
+import { restoredSettingsProblems } from '../backups/volumes/restored-settings.ts';
+import { backupDueAt } from '../backups/volumes/schedule.ts';
+import { blockedProblems, fallbackProblems, mirrorProblems } from '../failover/mirror/problems.ts';
+import {
+  earlierData,
+  type Found,
+  formerMirrorText,
+  foundLabel,
+  foundSets,
+  laterSet,
+} from '../mounts/found.ts';
+import { outsideProblems } from '../mounts/image-data.ts';
+import { changedByUpdate } from '../mounts/undo-plan.ts';
+import { fencedProblems, homeDownProblem, unprotectedProblems } from './failover-problems.ts';
 import { separationProblems } from './group-membership.ts';
-import { outsideProblems } from './image-data.ts';
+import { handoverProblems } from './handover-problems.ts';
 import { laterStateProblem } from './later-state.ts';
 import { laterWriterProblems } from './later-writers.ts';
+import { lostWriteProblems } from './lost-writes.ts';
 import { outsideWriterProblems } from './outside-writers.ts';
 import { retainedCopyProblems } from './retained-problems.ts';
 import { standbyProblems } from './standby.ts';
-import { changedByUpdate } from './undo-plan.ts';
 
 export const waysNow = (state: ClusterState, volume: Volume, now: Millis): Way[] =>
   waysWithoutHome(state, volume, (at) => `${calmSpan(now - at)} ago`);

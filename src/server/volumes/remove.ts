@@ -13,7 +13,7 @@ import {
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
-import { foundSets } from './found.ts';
+import { foundSets } from '../mounts/found.ts';
 import { refuseLaterState } from './later-state.ts';
 import { isOutOfReach } from './problems.ts';
 

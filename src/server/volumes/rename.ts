@@ -10,8 +10,8 @@ import { newMirror } from '../../model/volume-mirror.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
-import { isApplying } from '../applications/records.ts';
-import { stopCommands } from './known-text.ts';
+import { stopCommands } from '../mounts/known-text.ts';
+import { isApplying } from '../records/applications.ts';
 
 const earlierNamesMax = 8;
 

@@ -8,9 +8,9 @@ import { periodicSyncOf } from '../../model/volume-protection.ts';
 import { groupCandidates, pinnedHostOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
-import { tryPreparing } from '../failover/standby-preparer.ts';
 import { isBackingOff } from './group-membership.ts';
 import type { RunningJob } from './running-job.ts';
+import { tryPreparing } from './standby-preparer.ts';
 import { whyNoTarget, whyOtherOwners, withEarlierStandbys } from './targets.ts';
 
 /** Each cell that is asked whether it could run the LRPs costs an auction. */

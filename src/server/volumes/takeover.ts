@@ -15,11 +15,11 @@ import { failoverGroupOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { canHandOver, fenceForTakeover, pairIdOf, requireBlock } from '../failover/home-block.ts';
+import { refuseOlderHome } from '../mounts/image-data.ts';
 import { latestState } from '../write.ts';
 import { changeVolumes } from './change.ts';
 import { checkCopy } from './check-copy.ts';
-import { refuseOlderHome } from './image-data.ts';
+import { canHandOver, fenceForTakeover, pairIdOf, requireBlock } from './home-block.ts';
 import { existingVolume } from './lookup.ts';
 import { hasSet, refuseFixed, togetherWith } from './targets.ts';
 

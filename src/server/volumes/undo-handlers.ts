@@ -15,13 +15,13 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import { currentState, type Handler } from '../context.ts';
-import { followWarnings, pauseFollowing } from '../follow/records.ts';
-import { refuseRemoved } from '../lrps/lrps.ts';
+import { refuseRemoved } from '../lookup.ts';
+import { type Found, foundSets, laterSet } from '../mounts/found.ts';
+import { undoPlan } from '../mounts/undo-plan.ts';
+import { followWarnings, pauseFollowing } from '../records/gitops.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { changeVolumes } from './change.ts';
-import { type Found, foundSets, laterSet } from './found.ts';
 import { noSuchVolume } from './lookup.ts';
-import { undoPlan } from './undo-plan.ts';
 
 const planUndo: Handler<'planUndo'> = async (context, { params: { guid }, query }, call) => {
   const state = await currentState(context, call.signal);

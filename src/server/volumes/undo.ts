@@ -14,15 +14,15 @@ import { volumeText } from '../../model/volume-use.ts';
 import { lrpAt } from '../../store/core/definitions.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
 import { askCell } from '../ask-cell.ts';
-import { livingLrp } from '../lrps/lrps.ts';
+import { livingLrp } from '../lookup.ts';
+import { foundSets, withFoundSets } from '../mounts/found.ts';
+import { refuseBeforeTask } from '../mounts/undo-plan.ts';
 import { put, putEvent } from '../write.ts';
 import type { Alongside } from './change.ts';
 import { checkCopy } from './check-copy.ts';
-import { foundSets, withFoundSets } from './found.ts';
 import type { JobKind } from './jobs.ts';
 import { takeLease } from './lease.ts';
 import type { RunningJob } from './running-job.ts';
-import { refuseBeforeTask } from './undo-plan.ts';
 
 const askDeadlineMs = 60_000;
 

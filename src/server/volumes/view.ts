@@ -7,8 +7,8 @@ import { volumeText } from '../../model/volume-use.ts';
 import { failoverTarget } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
-import { foundSets } from './found.ts';
-import { directoryOutside } from './image-data.ts';
+import { foundSets } from '../mounts/found.ts';
+import { directoryOutside } from '../mounts/image-data.ts';
 import { foundProblem, volumeProblems } from './problems.ts';
 
 function homeState({ cells, cellSpecs }: ClusterState, { home }: Volume): Pick<VolumeView, 'homeState'> {

@@ -11,7 +11,7 @@ import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeIdOf, volumesOf, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
-import { waitAdvice } from '../failover/progress.ts';
+import { waitAdvice } from '../outages/progress.ts';
 import { waysNow } from './problems.ts';
 
 /** Which homes tie the LRP down. Empty: none. */

@@ -204,3 +204,6 @@ export function keptForVolumes(state: ClusterState, cellId: CellId): number {
       volumeMounts(lrpOf(state, record.value) ?? {}).length > 0,
   ).length;
 }
+
+export const volumesIn = ({ volumes }: ClusterState, domain: string): Volume[] =>
+  [...volumes.all.values()].flatMap(({ value }) => (value.domain === domain ? [value] : []));

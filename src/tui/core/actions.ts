@@ -12,11 +12,11 @@ import { forwardActions } from './forwards/forward-actions.ts';
 import { logActions } from './log-actions.ts';
 import { metricActions } from './metrics/metric-actions.ts';
 import { ofRows, scrolled, tables, texts, views } from './page-groups.ts';
+import { menuActions } from './resources/menu-actions.ts';
 import { routeActions } from './routes/route-actions.ts';
 import { scheduleActions } from './schedules/schedule-actions.ts';
 import { secretActions } from './secrets/secret-actions.ts';
 import { paneActions } from './split/pane-actions.ts';
-import { menuActions } from './things/menu-actions.ts';
 import { updateActions } from './updates/update-actions.ts';
 import { volumeActions } from './volumes/volume-actions.ts';
 

@@ -3,13 +3,13 @@
 import { describe, expect, test } from 'vitest';
 import { type ActionId, actionIds, actions } from './actions.ts';
 import { bind, type KeyChanges, keymapOf } from './keymap.ts';
-import type { ThingKind } from './things/thing.ts';
-import { thingActions } from './things/thing-actions.ts';
-import { kindsWith } from './things/thing-keys.ts';
+import type { ResourceKind } from './resources/resource.ts';
+import { resourceActions } from './resources/resource-actions.ts';
+import { kindsWith } from './resources/resource-keys.ts';
 
-const at = (kind: ThingKind, key: string, changes: KeyChanges = {}) =>
+const at = (kind: ResourceKind, key: string, changes: KeyChanges = {}) =>
   bind(
-    [...(Object.keys(thingActions[kind]) as ActionId[]), 'menu', 'help'],
+    [...(Object.keys(resourceActions[kind]) as ActionId[]), 'menu', 'help'],
     keymapOf(changes).keymap.keysOf,
   ).get(key);
 
@@ -51,7 +51,7 @@ test('no default key hides an action of a thing', () => {
 });
 
 describe('changes of the operator', () => {
-  test.each<[KeyChanges, ThingKind, string, ActionId | undefined]>([
+  test.each<[KeyChanges, ResourceKind, string, ActionId | undefined]>([
     [{ scale: ['f5'], shell: ['f5'] }, 'service', 'f5', 'scale'],
     [{ scale: ['f5'], shell: ['f5'] }, 'instance', 'f5', 'shell'],
     [{ shell: ['s'], scale: ['s'] }, 'service', 's', 'scale'],

@@ -1,4 +1,4 @@
-import { lastCrashText } from '../../api/lrps/crash-text.ts';
+import { lastCrashText } from '../../api/workloads/crash-text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { neverRan } from '../../model/crash-cause.ts';
 import { instanceName } from '../../model/instance-name.ts';

@@ -25,13 +25,13 @@ import type { ActionId } from './actions.ts';
 import type { LogRequest } from './log-request.ts';
 import type { LogLine } from './logs/log-buffer.ts';
 import type { StoredAnswer, StoredAsk } from './logs/stored-part.ts';
+import type { Resource } from './resources/resource.ts';
 import type { Canvas } from './screen/frame.ts';
 import type { Key, Size } from './screen/key.ts';
 import type { Mouse } from './screen/mouse.ts';
 import type { Role, Theme } from './screen/theme.ts';
 import type { PageKind, Subject } from './subject.ts';
 import type { TextLine } from './text-line.ts';
-import type { Thing } from './things/thing.ts';
 import type { EndedUpdate } from './updates/running.ts';
 
 /**
@@ -335,7 +335,7 @@ export type Keys = Readonly<Partial<Record<ActionId, Does>>>;
 /** A row of a list. */
 export interface Row extends ViewRow {
   readonly severity?: Severity | undefined;
-  readonly thing?: Thing | undefined;
+  readonly resource?: Resource | undefined;
   /** For completion, if it has no thing. */
   readonly name?: string;
   /** Actions besides those of its thing. */
@@ -386,8 +386,8 @@ export interface Page {
   /** The actions that are possible now, in the order of the hints. */
   actions(context: PageContext): readonly ActionId[];
   /** What the page or its selected row is about. Its actions work here, unless `actions` or `keys` name them. */
-  readonly thing?: Thing | undefined;
-  readonly marked?: readonly Thing[] | undefined;
+  readonly resource?: Resource | undefined;
+  readonly marked?: readonly Resource[] | undefined;
   /** The actions of the selected row that do not change the page. */
   readonly keys?: Keys | undefined;
   /** Other hints for keys that do something unusual on this page. */

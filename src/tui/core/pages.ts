@@ -1,12 +1,12 @@
 /** The functions that make pages. Pages use this table to open each other, and do not import each other. */
 
-import type { StoryQuestion } from '../../api/story/story-command.ts';
+import type { StoryQuestion } from '../../api/timeline/story-command.ts';
 import type { DefinitionView, RolloutView } from '../../api/updates/rollout-routes.ts';
 import type { ViewKind, ViewQuery } from '../../api/views/view-shapes.ts';
 import type { LogRequest } from './log-request.ts';
 import type { Page } from './page.ts';
+import type { Resource } from './resources/resource.ts';
 import type { InstanceSubject, MetricSubject, Subject, Target } from './subject.ts';
-import type { Thing } from './things/thing.ts';
 
 /** Which rows a list shows at first. */
 export interface ListRequest {
@@ -42,7 +42,7 @@ export interface PageFactories {
   /** Why the subject does not run, or why it runs where it runs. For a cell: what cannot be placed there. */
   why(subject: Subject): Page;
   /** The same for every kind of thing. */
-  reasons(thing: Thing): Page;
+  reasons(resource: Resource): Page;
   /** What happened at a time. */
   story(question: StoryQuestion): Page;
   /** The same text about several subjects, one below the other. */

@@ -3,11 +3,11 @@
 import { type ActionId, scrolling } from './actions.ts';
 import { type Facts, factsFor, factsWith, noFacts } from './facts.ts';
 import type { DrawContext, Effect, Page, PageContext, PageEvent, Turn, Want } from './page.ts';
+import type { Resource } from './resources/resource.ts';
 import type { Canvas } from './screen/frame.ts';
 import { clip, glyphsOf, widthOf } from './screen/text.ts';
 import { type PageKind } from './subject.ts';
 import { type TextLine, wrapLine } from './text-line.ts';
-import type { Thing } from './things/thing.ts';
 import { waitingText } from './waiting.ts';
 
 /** Describes a text page. `Facts` are the newest answers of its feeds, by the id of the want. */
@@ -19,7 +19,7 @@ export interface TextSpec {
   readonly wants: readonly Want[];
   /** Feeds that depend on what the others have said. */
   moreWants?(facts: Facts): readonly Want[];
-  thing?(facts: Facts): Thing;
+  resource?(facts: Facts): Resource;
   /** Makes the lines. While a feed has not answered, its lines are missing or say so. */
   lines(facts: Facts, context: PageContext): readonly TextLine[];
   command(context: PageContext): string;
@@ -59,9 +59,9 @@ function pageOf(spec: TextSpec, state: State): Page {
     filter: state.filter,
     typing: false,
     // Until somebody searches, the keys of its thing are more useful.
-    quiet: spec.thing && state.filter === '' ? [...textActions, 'enter'] : [],
+    quiet: spec.resource && state.filter === '' ? [...textActions, 'enter'] : [],
     wants: wantsOf(spec, state.facts),
-    thing: spec.thing?.(state.facts),
+    resource: spec.resource?.(state.facts),
     actions: () => [...(Object.keys(spec.more ?? {}) as ActionId[]), ...textActions],
     on: (event, context) => turnOf(spec, state, event, context),
     draw: (canvas, context) => draw(spec, state, canvas, context),

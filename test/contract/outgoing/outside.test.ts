@@ -6,8 +6,8 @@ import { afterAll, beforeEach, expect, test, vi } from 'vitest';
 import { imageNews } from '../../../src/agent/docker/registry-watch.ts';
 import { resticRepositories } from '../../../src/agent/host/restic.ts';
 import { secretDirectory } from '../../../src/agent/host/secret-directory.ts';
-import { ownLine } from '../../../src/agent/sinks/sender.ts';
-import { openSender, testTarget } from '../../../src/agent/sinks/senders.ts';
+import { ownLine } from '../../../src/agent/log-sinks/sender.ts';
+import { openSender, testTarget } from '../../../src/agent/log-sinks/senders.ts';
 import { messageOf } from '../../../src/base/core/errors.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
@@ -18,8 +18,8 @@ import { askRenewalWindow } from '../../../src/server/routes/acme/renewal-info.t
 import { anAlert } from '../../kit/alerts/messages.ts';
 import { httpReceiver, privateTls, smtpReceiver } from '../../kit/alerts/receivers.ts';
 import { httpProxy, useProxy } from '../../kit/http-proxy.ts';
+import { syslogReceiver } from '../../kit/log-sinks/syslog-receiver.ts';
 import { freePorts } from '../../kit/ports.ts';
-import { syslogReceiver } from '../../kit/sinks/syslog-receiver.ts';
 
 const { signal } = new AbortController();
 const newTls = () => privateTls('127.0.0.1', ['peer.test']);

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { afterAll, beforeAll, expect } from 'vitest';
-import { Namespace, noNamespaces } from '../../kit/services/namespaces.ts';
+import { Namespace, noNamespaces } from '../../kit/networking/namespaces.ts';
 import { eventually } from '../../kit/wait.ts';
 import type { ProxyActions } from './proxy-program.ts';
 

@@ -1,6 +1,6 @@
 /** A real HAProxy whose ports somebody else has: a program, a connection, or an old proxy. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Namespace } from '../../kit/services/namespaces.ts';
+import { Namespace } from '../../kit/networking/namespaces.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 import { ask, certificate, curl, names, reason, route, sh, space, status, take } from './proxy-fixture.ts';

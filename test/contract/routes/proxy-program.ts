@@ -11,16 +11,16 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { WebSocket, WebSocketServer } from 'ws';
+import { servicesMessageSchema } from '../../../src/api/networking/service-list.ts';
 import { edgeListSchema } from '../../../src/api/routes/edge-shapes.ts';
-import { servicesMessageSchema } from '../../../src/api/services/service-list.ts';
 import { systemRng as rng } from '../../../src/base/node/system-rng.ts';
 import { linuxKernel } from '../../../src/router/kernel/linux-kernel.ts';
 import { keepServiceList } from '../../../src/router/list.ts';
 import { HaproxyProcess } from '../../../src/router/routes/proxy/haproxy-process.ts';
 import { HostProxy } from '../../../src/router/routes/proxy/host-proxy.ts';
+import { skippingClock as clock, skipToUpdateCheck } from '../../kit/networking/skipping-clock.ts';
 import { recordingLog } from '../../kit/recording-log.ts';
 import { startClients, type Visits } from '../../kit/routes/clients.ts';
-import { skippingClock as clock, skipToUpdateCheck } from '../../kit/services/skipping-clock.ts';
 import { optionActions } from './proxy-option-actions.ts';
 
 const [folder = ''] = process.argv.slice(2);

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { checkHaproxy } from '../../../src/daemon/program-doctor.ts';
-import { copyPackage, doctorLimits } from '../../kit/services/package-copy.ts';
+import { copyPackage, doctorLimits } from '../../kit/networking/package-copy.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 import { ask, directory, reason, route, take } from './proxy-fixture.ts';

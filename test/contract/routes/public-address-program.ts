@@ -5,8 +5,8 @@ import { seededRng } from '../../../src/base/core/rng.ts';
 import type { AddressDuty } from '../../../src/model/public-address.ts';
 import { putText } from '../../../src/router/dns/text-file.ts';
 import { AddressKeeper } from '../../../src/router/kernel/address-keeper.ts';
+import { skippingClock, skipToUpdateCheck } from '../../kit/networking/skipping-clock.ts';
 import { recordingLog } from '../../kit/recording-log.ts';
-import { skippingClock, skipToUpdateCheck } from '../../kit/services/skipping-clock.ts';
 
 const [name, own = '', folder = ''] = process.argv.slice(2);
 const { signal } = new AbortController();

@@ -11,8 +11,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { checkKeepalived } from '../../../src/daemon/program-doctor.ts';
 import type { AddressReport } from '../../../src/model/public-address.ts';
 import { type AddressHost, addressView, dutyOf } from '../../../src/server/routes/core/public-addresses.ts';
-import { Namespace, noNamespaces } from '../../kit/services/namespaces.ts';
-import { copyPackage, doctorLimits } from '../../kit/services/package-copy.ts';
+import { Namespace, noNamespaces } from '../../kit/networking/namespaces.ts';
+import { copyPackage, doctorLimits } from '../../kit/networking/package-copy.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { getCACertificates, setDefaultCACertificates, type TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { sendRound } from '../../../src/agent/steps/callback.ts';
+import { sendRound } from '../../../src/agent/workloads/callback.ts';
 import { reachSchema } from '../../../src/api/cells/callback-shapes.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { callbackRules } from '../../../src/model/task-callback.ts';

@@ -6,7 +6,7 @@ import { CellNetwork } from '../../../src/agent/cell-network.ts';
 import type { CellParts } from '../../../src/agent/cell-parts.ts';
 import { findBusybox } from '../../../src/agent/host/step-host.ts';
 import { runWithStandIn } from '../../../src/agent/steps/stand-in.ts';
-import { crashText } from '../../../src/api/lrps/crash-text.ts';
+import { crashText } from '../../../src/api/workloads/crash-text.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { systemRng as rng } from '../../../src/base/node/system-rng.ts';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';

@@ -5,8 +5,8 @@ import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { defaults } from '../../../src/model/defaults.ts';
 import { longTest } from '../../kit/long-run.ts';
+import { type NetworkHosts, networkHosts } from '../../kit/networking/network-hosts.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
-import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 

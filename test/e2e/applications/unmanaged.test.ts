@@ -1,8 +1,8 @@
 /** Containers and programs that Skep does not manage write to the same data, on two real hosts. The CLI runs on h1. */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { type NetworkHosts, networkHosts } from '../../kit/networking/network-hosts.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
-import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 

@@ -3,8 +3,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { testImage } from '../../kit/e2e-cluster.ts';
 import { noRegistry } from '../../kit/images/docker-registry.ts';
 import { addLayer, registryOn } from '../../kit/images/host-images.ts';
+import { type NetworkHosts, networkHosts } from '../../kit/networking/network-hosts.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
-import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 

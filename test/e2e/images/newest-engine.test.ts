@@ -1,8 +1,8 @@
 /** h1 runs the newest Docker that Debian packages, with the containerd store and buildx. h2 runs this machine's. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testImage } from '../../kit/e2e-cluster.ts';
+import { type NetworkHosts, networkHosts } from '../../kit/networking/network-hosts.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
-import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 

@@ -6,9 +6,9 @@ import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';
 import { readBackup, verifyBackup } from '../../../src/store/backup-file.ts';
 import { notLongRun } from '../../kit/long-run.ts';
 import { type MeshHosts, meshHosts, meshRig } from '../../kit/mesh-hosts.ts';
+import { spotsOf } from '../../kit/networking/spots.ts';
+import { idler, webServer } from '../../kit/networking/web-lrps.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
-import { spotsOf } from '../../kit/services/spots.ts';
-import { idler, webServer } from '../../kit/services/web-lrps.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 

@@ -5,10 +5,10 @@ import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import { serviceSettingsSchema } from '../../../src/model/service.ts';
 import { testImage } from '../../kit/e2e-cluster.ts';
 import { notLongRun } from '../../kit/long-run.ts';
+import { type NetworkHosts, networkHosts } from '../../kit/networking/network-hosts.ts';
+import { webServer } from '../../kit/networking/web-lrps.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
 import type { Visits } from '../../kit/routes/clients.ts';
-import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
-import { webServer } from '../../kit/services/web-lrps.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 

@@ -1,10 +1,10 @@
 /** Routes on three hosts, as visitors from outside meet them. test/contract/routes/proxy.test.ts has each feature. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
+import { type NetworkHosts, networkHosts } from '../../kit/networking/network-hosts.ts';
+import { webServer } from '../../kit/networking/web-lrps.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
 import type { Visits } from '../../kit/routes/clients.ts';
-import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
-import { webServer } from '../../kit/services/web-lrps.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
 

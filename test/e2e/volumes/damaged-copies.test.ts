@@ -4,7 +4,7 @@ import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import type { VolumeView } from '../../../src/api/volumes/volume-routes.ts';
 import { testImage } from '../../kit/e2e-cluster.ts';
 import { longTest } from '../../kit/long-run.ts';
-import { networkHosts } from '../../kit/services/network-hosts.ts';
+import { networkHosts } from '../../kit/networking/network-hosts.ts';
 import { eventually } from '../../kit/wait.ts';
 
 longTest(

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { VolumeView } from '../../../src/api/volumes/volume-routes.ts';
 import { testImage } from '../../kit/e2e-cluster.ts';
-import { networkHosts } from '../../kit/services/network-hosts.ts';
+import { networkHosts } from '../../kit/networking/network-hosts.ts';
 import { eventually } from '../../kit/wait.ts';
 
 test('a partitioned host fences its service, which fails over, and a waiting client is reset', async () => {

@@ -5,7 +5,7 @@ import type { VolumeView } from '../../../src/api/volumes/volume-routes.ts';
 import { testImage } from '../../kit/e2e-cluster.ts';
 import { longTest } from '../../kit/long-run.ts';
 import { databaseFile, MirroredShop } from '../../kit/mirror/database.ts';
-import { networkHosts } from '../../kit/services/network-hosts.ts';
+import { networkHosts } from '../../kit/networking/network-hosts.ts';
 import { eventually } from '../../kit/wait.ts';
 
 async function openHosts() {

@@ -6,7 +6,7 @@ import { longTest } from '../../kit/long-run.ts';
 import { buildPostgresImage, databaseFile, MirroredShop } from '../../kit/mirror/database.ts';
 import { MirrorFaults } from '../../kit/mirror/faults.ts';
 import { ledgerPassword } from '../../kit/mirror/ledger.ts';
-import { networkHosts } from '../../kit/services/network-hosts.ts';
+import { networkHosts } from '../../kit/networking/network-hosts.ts';
 import { eventually } from '../../kit/wait.ts';
 
 const psql = ['psql', '-qAt', `host=localhost user=postgres password=${ledgerPassword}`, '-c'];

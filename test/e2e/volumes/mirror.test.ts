@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { MirroredShop } from '../../kit/mirror/database.ts';
 import { MirrorFaults } from '../../kit/mirror/faults.ts';
-import { networkHosts } from '../../kit/services/network-hosts.ts';
+import { networkHosts } from '../../kit/networking/network-hosts.ts';
 
 test('no confirmed commit is lost in a switchover, a power cut or a partition', async () => {
   const hosts = await networkHosts({ servers: 3, isDurable: true });

@@ -11,9 +11,9 @@ import type { StreamRequest } from '../../../src/api/cells/cell-protocol.ts';
 import { packFrame } from '../../../src/api/cells/stream-frames.ts';
 import { type RouteInput, type RouteName, type RouteOutput, routes } from '../../../src/api/endpoints.ts';
 import type { HeldImage, ImageNews } from '../../../src/api/images/image-shapes.ts';
-import type { InstanceActivity } from '../../../src/api/lrps/instance-activity.ts';
 import type { MirrorAsk } from '../../../src/api/mirror/protocol.ts';
 import type { KeptData } from '../../../src/api/volumes/kept-data.ts';
+import type { InstanceActivity } from '../../../src/api/workloads/instance-activity.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
@@ -26,6 +26,7 @@ import type { ImageDirectories } from '../../../src/model/image-data.ts';
 import { createBrain } from '../../../src/scheduler/brain.ts';
 import { createPlanner } from '../../../src/scheduler/planner.ts';
 import { applier } from '../../../src/server/applications/applier.ts';
+import { imageWatcher } from '../../../src/server/auto-update/loop.ts';
 import type { ApiContext, Dispatcher } from '../../../src/server/context.ts';
 import { createContext } from '../../../src/server/create-context.ts';
 import {
@@ -33,13 +34,12 @@ import {
   reportStarted,
   reportStopped,
 } from '../../../src/server/dispatcher/cell-instances.ts';
-import { follower } from '../../../src/server/follow/loop.ts';
+import { follower } from '../../../src/server/gitops/loop.ts';
 import { operations } from '../../../src/server/http/operations.ts';
-import { imageWatcher } from '../../../src/server/images/watch/loop.ts';
 import { rehearser } from '../../../src/server/rehearsals/loop.ts';
 import { scheduleRunner } from '../../../src/server/schedules/loop.ts';
-import { secretUpdater } from '../../../src/server/secrets/updater.ts';
 import { preparer } from '../../../src/server/updates/preparer.ts';
+import { secretUpdater } from '../../../src/server/updates/secret-updater.ts';
 import { encode } from '../../../src/store/core/codec.ts';
 import { lrpOf } from '../../../src/store/core/definitions.ts';
 import { leaderKey, presenceKey, serverKey } from '../../../src/store/core/keys.ts';

@@ -1,9 +1,9 @@
 /** A branch whose commits are applications that have been read already. */
 import { createHash } from 'node:crypto';
-import type { CheckoutAnswer, CheckoutRequest } from '../../../src/api/follow/checkout.ts';
+import type { CheckoutAnswer, CheckoutRequest } from '../../../src/api/gitops/checkout.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { type ApplicationInput, applicationSpecSchema } from '../../../src/model/application.ts';
-import type { Git, Source } from '../../../src/server/follow/git.ts';
+import type { Git, Source } from '../../../src/server/gitops/git.ts';
 
 type Reader = (request: CheckoutRequest) => Promise<CheckoutAnswer>;
 type Content = ApplicationInput | Reader | CheckoutAnswer['findings'] | SkepError;

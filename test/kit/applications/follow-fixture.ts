@@ -1,7 +1,7 @@
 /** The application shop, which follows a repository. */
 import { expect } from 'vitest';
 import type { Caller } from '../../../src/api/access.ts';
-import { followProblems } from '../../../src/server/follow/core/problems.ts';
+import { followProblems } from '../../../src/server/gitops/core/problems.ts';
 import { ApplicationWorld, buildService, buildShop } from './application-world.ts';
 
 export const params = { name: 'shop' };

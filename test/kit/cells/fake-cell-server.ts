@@ -15,7 +15,7 @@ import {
   type StreamRequest,
 } from '../../../src/api/cells/cell-protocol.ts';
 import { metricsMessageSchema, type NamedMetrics } from '../../../src/api/cells/metrics-message.ts';
-import { type RoutingMessage, routingMessageSchema } from '../../../src/api/services/service-list.ts';
+import { type RoutingMessage, routingMessageSchema } from '../../../src/api/networking/service-list.ts';
 import type { Clock } from '../../../src/base/clock.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import type { Dial, Socket, SocketEnd } from '../../../src/base/socket.ts';

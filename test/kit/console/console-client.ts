@@ -2,8 +2,9 @@
  * A client of a console session as the UI and the CLI are one: frames in and out, and a terminal that shows what a
  * person would see. For tests of sessions, without a server between.
  */
+
 import xterm from '@xterm/headless';
-import type { ConsoleRequest } from '../../../src/agent/links/streams.ts';
+import type { ConsoleRequest } from '../../../src/agent/links/stream-service.ts';
 import { type Control, controlSchema, packFrame, unpackFrame } from '../../../src/api/cells/stream-frames.ts';
 import type { Socket } from '../../../src/base/socket.ts';
 import { socketPair } from '../socket-pair.ts';

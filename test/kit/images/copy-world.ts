@@ -19,7 +19,7 @@ import type { Volume } from '../../../src/model/volume.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
 import { createExplainer } from '../../../src/scheduler/planner.ts';
 import type { ApiContext, Dispatcher } from '../../../src/server/context.ts';
-import { jobKinds } from '../../../src/server/volumes/job-kinds.ts';
+import { jobKinds } from '../../../src/server/job-kinds.ts';
 import { volumeJobs } from '../../../src/server/volumes/jobs.ts';
 import { encodeAt, type RecordValue } from '../../../src/store/core/codec.ts';
 import { actualKey, desiredKey, leaderKey, presenceKey, volumeKey } from '../../../src/store/core/keys.ts';

@@ -1,5 +1,5 @@
 /** The images of the engine in memory (fake-runtime.ts), and the registry that it asks. */
-import type { StoredImage } from '../../../src/agent/images/core/old-images.ts';
+import type { StoredImage } from '../../../src/agent/core/stored-image.ts';
 import type { Runtime } from '../../../src/agent/runtime.ts';
 import type { HeldImage, RegistryImage } from '../../../src/api/images/image-shapes.ts';
 import type { Clock } from '../../../src/base/clock.ts';

@@ -13,12 +13,12 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { onTestFinished } from 'vitest';
+import { type Hidden, hiderOf } from '../../../src/agent/core/hide-secrets.ts';
 import type { LogSettings } from '../../../src/agent/logs/archives.ts';
 import { CellLogs } from '../../../src/agent/logs/cell-logs.ts';
 import { type LogEntry, parseEntries } from '../../../src/agent/logs/core/log-entry.ts';
 import { readBlocks } from '../../../src/agent/logs/log-files.ts';
 import type { Container, ContainerIdentity, LogLine, Runtime } from '../../../src/agent/runtime.ts';
-import { type Hidden, hiderOf } from '../../../src/agent/secrets/core/hide-secrets.ts';
 import { recordingLog } from '../recording-log.ts';
 import { virtualClock } from '../virtual-clock.ts';
 

@@ -10,7 +10,7 @@ import {
   unrenewedProblems,
   userProblems,
 } from '../../../src/server/auth/problems.ts';
-import { DiskTrends } from '../../../src/server/cells/disk-trends.ts';
+import { DiskTrends } from '../../../src/server/hosts/disk-trends.ts';
 import { keyOf, leaderKey } from '../../../src/store/core/keys.ts';
 import { event, lostHosts, lrp, raw, route, running } from '../alerts/unhealthy-cluster.ts';
 import { buildCell, buildDrained } from '../builders.ts';

@@ -5,7 +5,7 @@ import type { ProblemCode } from '../../../src/api/status/problem-codes.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { wordsOf } from '../../../src/model/capabilities.ts';
 import type { ApiContext } from '../../../src/server/context.ts';
-import { sealedPut } from '../../../src/server/routes/https/sealed.ts';
+import { sealedPut } from '../../../src/server/records/sealed.ts';
 import { backupKeysKey } from '../../../src/store/core/keys.ts';
 import { FakeSender } from '../alerts/fake-sender.ts';
 import { joined } from '../alerts/unhealthy-cluster.ts';

@@ -4,7 +4,7 @@ import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import { closedText } from '../../../src/server/alerts/core/health.ts';
 import { ImageCensus } from '../../../src/server/images/census.ts';
 import { BackendWatch } from '../../../src/server/routes/backend-watch.ts';
-import { RouteErrors } from '../../../src/server/routes/route-errors.ts';
+import { RouteErrors } from '../../../src/server/status/route-errors.ts';
 import { inlineDefinition } from '../../../src/store/core/definitions.ts';
 import { keyOf, pushedImagePrefix, routeKey } from '../../../src/store/core/keys.ts';
 import { crashedOn, lrp, raw, refused, route, running, update } from '../alerts/unhealthy-cluster.ts';

@@ -3,7 +3,7 @@
  * second, as a proxy would, and never try a request again.
  */
 
-import type { InstanceView } from '../../../src/api/lrps/row-shapes.ts';
+import type { InstanceView } from '../../../src/api/workloads/row-shapes.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 
 export interface Served {

@@ -2,11 +2,11 @@
 
 import { perform } from '../../../src/tui/core/keys.ts';
 import type { DrawContext, Effect, Page, PageContext, PageEvent } from '../../../src/tui/core/page.ts';
+import { pageKeys } from '../../../src/tui/core/resources/resource-keys.ts';
 import { canvasOf, createFrame, frameText } from '../../../src/tui/core/screen/frame.ts';
 import type { Key } from '../../../src/tui/core/screen/key.ts';
 import { paletteOf } from '../../../src/tui/core/screen/palettes.ts';
 import { themeOf, unicodeGlyphs } from '../../../src/tui/core/screen/theme.ts';
-import { pageKeys } from '../../../src/tui/core/things/thing-keys.ts';
 import { stubPages } from './stub-pages.ts';
 
 export interface PageDriver {

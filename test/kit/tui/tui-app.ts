@@ -16,12 +16,12 @@ import type { PaneScreens } from '../../../src/tui/core/consoles/workspace.ts';
 import { type KeyChanges, keymapOf } from '../../../src/tui/core/keymap.ts';
 import type { Data, FindEffect, Page, Want } from '../../../src/tui/core/page.ts';
 import type { PageFactories } from '../../../src/tui/core/pages.ts';
+import { type Resource, resourceNamed } from '../../../src/tui/core/resources/resource.ts';
 import type { Frame } from '../../../src/tui/core/screen/frame.ts';
 import { frameText } from '../../../src/tui/core/screen/frame.ts';
 import { createInputParser, type InputEvent } from '../../../src/tui/core/screen/input-parser.ts';
 import { paletteOf } from '../../../src/tui/core/screen/palettes.ts';
 import { type Theme, themeOf, unicodeGlyphs } from '../../../src/tui/core/screen/theme.ts';
-import { type Thing, thingNamed } from '../../../src/tui/core/things/thing.ts';
 import { keyOf } from './page-driver.ts';
 import { answerView } from './view-server.ts';
 
@@ -71,11 +71,11 @@ export const testShell: ShellLanguage = { verbs, parseTime, flagsOf: () => ['--t
 export const darkTheme = themeOf('dark', paletteOf('dark', 256), unicodeGlyphs);
 
 /** A name is that of a cell, or else of an LRP. */
-const guessed = ({ names, question }: FindEffect, cells: readonly ViewRow[]): Thing[] =>
+const guessed = ({ names, question }: FindEffect, cells: readonly ViewRow[]): Resource[] =>
   names.map((typed) => {
     const usual = cells.some(({ key }) => key === typed) ? 'host' : (question.kinds?.[0] ?? 'lrp');
     const { kind = usual, lrp: name, index } = partsOfName(typed);
-    return thingNamed({ kind, name, index });
+    return resourceNamed({ kind, name, index });
   });
 
 export function driveTui(options: TuiAppOptions): TuiApp {

@@ -5,14 +5,14 @@
 
 import type { DrainView } from '../../../src/api/cells/cell-shapes.ts';
 import type { CellView, LrpView } from '../../../src/api/endpoints.ts';
-import type { ListedInstance } from '../../../src/api/services/service-list.ts';
+import type { ListedInstance } from '../../../src/api/networking/service-list.ts';
 import type { PlacementScores } from '../../../src/api/status/placement-scores.ts';
 import type { Plan } from '../../../src/api/status/plan-shapes.ts';
 import type { Why } from '../../../src/api/status/why-shapes.ts';
 import type { ActualLrp, Refusal } from '../../../src/model/actual-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import { placementSchema } from '../../../src/model/placement.ts';
-import { traceService } from '../../../src/server/services/core/service-trace.ts';
+import { traceService } from '../../../src/server/networking/core/service-trace.ts';
 import type { LogLine } from '../../../src/tui/core/logs/log-buffer.ts';
 import type { Data, Want } from '../../../src/tui/core/page.ts';
 import { buildActual, buildCell, buildDesired, buildTask } from '../builders.ts';

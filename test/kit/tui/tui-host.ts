@@ -4,7 +4,7 @@ import type { HostDisks, HostProcess } from '../../../src/api/cells/host-inspect
 import type { RouteName } from '../../../src/api/endpoints.ts';
 import { firstLine } from '../../../src/api/status/first-line.ts';
 import { problemList } from '../../../src/api/status/problem.ts';
-import { diskProblems } from '../../../src/server/cells/core/host-problems.ts';
+import { diskProblems } from '../../../src/server/hosts/core/host-problems.ts';
 import type { Data, Want } from '../../../src/tui/core/page.ts';
 import type { Size } from '../../../src/tui/core/screen/key.ts';
 import type { TuiApp } from './tui-app.ts';

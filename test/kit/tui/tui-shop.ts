@@ -19,7 +19,7 @@ import type { LogLine } from '../../../src/tui/core/logs/log-buffer.ts';
 import { searchOf } from '../../../src/tui/core/logs/logs-past.ts';
 import type { Data, Want } from '../../../src/tui/core/page.ts';
 import { frameText } from '../../../src/tui/core/screen/frame.ts';
-import { findThings } from '../../../src/tui/find-things.ts';
+import { findResources } from '../../../src/tui/find-resources.ts';
 import { buildActual, buildDesired } from '../builders.ts';
 import { driveTui, type TuiApp, type TuiAppOptions } from './tui-app.ts';
 import { applicationAnswers, buildServiceView, shop, volumeViews } from './tui-applications.ts';
@@ -255,7 +255,7 @@ async function reply(app: TuiApp, asked: ShellEffect | undefined): Promise<void>
   const news =
     effect.do === 'call'
       ? Promise.resolve(answer(effect.route, effect.input))
-      : findThings(client, effect, new AbortController().signal);
+      : findResources(client, effect, new AbortController().signal);
   await news.then(
     (value) => value !== undefined && app.send({ kind: 'answer', page, id: effect.id, value }),
     (error: unknown) => app.send({ kind: 'failed', page, id: effect.id, error: errorBodyOf(error) }),

@@ -1,9 +1,9 @@
 /** The folders of a cell's volumes in memory. They outlive any agent that uses them, as a disk does. */
 
+import { textHash } from '../../../src/agent/core/text-hash.ts';
 import { type Listing, makeDirectory } from '../../../src/agent/volumes/core/listing.ts';
 import type { SetLabel } from '../../../src/agent/volumes/core/set-label.ts';
 import { keepsAge } from '../../../src/agent/volumes/core/set-state.ts';
-import { textHash } from '../../../src/agent/volumes/core/text-hash.ts';
 import type { VolumeDirectories } from '../../../src/agent/volumes/directories.ts';
 import type { HostPaths } from '../../../src/agent/volumes/host-paths.ts';
 import type { Clock } from '../../../src/base/clock.ts';

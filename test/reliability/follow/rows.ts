@@ -2,11 +2,11 @@
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import type { FollowView } from '../../../src/api/follow/follow-shapes.ts';
+import type { FollowView } from '../../../src/api/gitops/follow-shapes.ts';
 import { type Files, GitServer } from '../../kit/applications/git-server.ts';
 import { testImage } from '../../kit/e2e-cluster.ts';
+import { type NetworkHosts, networkHosts } from '../../kit/networking/network-hosts.ts';
 import { buildProgram } from '../../kit/program.ts';
-import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
 import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { platforms } from '../hosts/rig.ts';

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkout } from '../../kit/install/install.ts';
+import { spotsOf } from '../../kit/networking/spots.ts';
 import { rigOf } from '../../kit/rig.ts';
-import { spotsOf } from '../../kit/services/spots.ts';
 
 /** Two runs at once need different names. */
 export const rigName = process.env['RIG'] ?? 'rel';

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
 import { messageOf } from '../../../src/base/core/errors.ts';
 import { testImage } from '../../kit/e2e-cluster.ts';
-import { spotsOf } from '../../kit/services/spots.ts';
+import { spotsOf } from '../../kit/networking/spots.ts';
 import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { releaseFile } from '../hosts/releases.ts';

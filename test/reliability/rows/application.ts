@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { LoadReport } from '../../kit/services/connection-load.ts';
+import type { LoadReport } from '../../kit/networking/connection-load.ts';
 import { eventually } from '../../kit/wait.ts';
 import { hosts } from '../hosts/cluster.ts';
 import { loadImage } from '../hosts/images.ts';

@@ -1,5 +1,5 @@
 /** Row 89: `skep why --at` tells of a kill for memory after the containers are gone. The row prints each page. */
-import { timeWord } from '../../../src/api/story/story-command.ts';
+import { timeWord } from '../../../src/api/timeline/story-command.ts';
 import type { ClusterEvent } from '../../../src/model/event.ts';
 import { eventually } from '../../kit/wait.ts';
 import { startReceivers, urls } from '../hosts/alert-receivers.ts';

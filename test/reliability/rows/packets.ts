@@ -1,6 +1,6 @@
 /** Row 71: real containers on a host with a small MTU, of which one forges frames while no agent runs. */
-import { arp, datagram, frameListeners, type Station, sendFrames } from '../../kit/services/frames.ts';
-import { webServer } from '../../kit/services/web-lrps.ts';
+import { arp, datagram, frameListeners, type Station, sendFrames } from '../../kit/networking/frames.ts';
+import { webServer } from '../../kit/networking/web-lrps.ts';
 import { startAgent, stopAgent } from '../hosts/cluster.ts';
 import { addressOf, must } from '../hosts/rig.ts';
 import type { Row, RowDefinition } from '../row.ts';

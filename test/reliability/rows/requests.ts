@@ -12,7 +12,7 @@ import { systemClock } from '../../../src/base/node/system-clock.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
 import { HaproxyProcess } from '../../../src/router/routes/proxy/haproxy-process.ts';
 import { run } from '../../kit/e2e-cluster.ts';
-import { webServer } from '../../kit/services/web-lrps.ts';
+import { webServer } from '../../kit/networking/web-lrps.ts';
 import { eventually } from '../../kit/wait.ts';
 import { hosts, servers } from '../hosts/cluster.ts';
 import { addressOf, clientAddress, must, rootOf, shell } from '../hosts/rig.ts';

@@ -1,9 +1,9 @@
 /** Rows 37 to 39, and 68: visitors ask a route at the public address. The three servers are the edge hosts. */
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
-import type { LoadReport } from '../../kit/services/connection-load.ts';
-import type { Running } from '../../kit/services/spots.ts';
-import { webServer } from '../../kit/services/web-lrps.ts';
+import type { LoadReport } from '../../kit/networking/connection-load.ts';
+import type { Running } from '../../kit/networking/spots.ts';
+import { webServer } from '../../kit/networking/web-lrps.ts';
 import { eventually } from '../../kit/wait.ts';
 import { hosts, servers } from '../hosts/cluster.ts';
 import { addressOf, must, spots } from '../hosts/rig.ts';

@@ -4,9 +4,9 @@
  */
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
-import type { Failure, LoadReport } from '../../kit/services/connection-load.ts';
-import type { Running } from '../../kit/services/spots.ts';
-import { idler, webServer } from '../../kit/services/web-lrps.ts';
+import type { Failure, LoadReport } from '../../kit/networking/connection-load.ts';
+import type { Running } from '../../kit/networking/spots.ts';
+import { idler, webServer } from '../../kit/networking/web-lrps.ts';
 import { hosts, signalAgent, startAgent, stopAgent } from '../hosts/cluster.ts';
 import { addressOf, must, rig, spots } from '../hosts/rig.ts';
 import { call, type Row, type RowDefinition } from '../row.ts';

@@ -2,7 +2,7 @@
 
 import type { ApplicationInput } from '../../../src/model/application.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
-import { incidentsOf } from '../../../src/server/alerts/incidents/incidents.ts';
+import { incidentsOf } from '../../../src/server/incidents/incidents.ts';
 import { findProblems } from '../../../src/server/status/problems.ts';
 import { Shop } from './shop.ts';
 

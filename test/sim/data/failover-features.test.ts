@@ -13,7 +13,7 @@ import {
 } from '../../../src/model/backup-manifest.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
-import { incidentsOf } from '../../../src/server/alerts/incidents/incidents.ts';
+import { incidentsOf } from '../../../src/server/incidents/incidents.ts';
 import { findProblems } from '../../../src/server/status/problems.ts';
 import { changeVolumes } from '../../../src/server/volumes/change.ts';
 import { volumePage, volumesPage } from '../../../src/tui/core/volumes/volume-pages.ts';

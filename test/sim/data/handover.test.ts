@@ -1,6 +1,6 @@
 /** Docker is down on a home whose agent is up. The write checker fails any test that loses a write without consent. */
 import { describe, expect, test } from 'vitest';
-import { incidentsOf } from '../../../src/server/alerts/incidents/incidents.ts';
+import { incidentsOf } from '../../../src/server/incidents/incidents.ts';
 import { findProblems } from '../../../src/server/status/problems.ts';
 import { blockedPairOf } from '../../../src/store/core/failover.ts';
 import type { SimHost } from '../host.ts';

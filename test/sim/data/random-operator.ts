@@ -3,7 +3,7 @@
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../../src/base/core/rng.ts';
 import { volumeIdOf, volumeText } from '../../../src/model/volume-use.ts';
-import { foundSets, laterSet, latestSet, renamedSet } from '../../../src/server/volumes/found.ts';
+import { foundSets, laterSet, latestSet, renamedSet } from '../../../src/server/mounts/found.ts';
 import type { Shop } from './shop.ts';
 import { type Database, databases } from './shop-file.ts';
 

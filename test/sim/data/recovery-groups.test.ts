@@ -4,7 +4,7 @@ import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { standbyHostOf } from '../../../src/model/volume.ts';
 import { newMirror } from '../../../src/model/volume-mirror.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
-import { incidentsOf } from '../../../src/server/alerts/incidents/incidents.ts';
+import { incidentsOf } from '../../../src/server/incidents/incidents.ts';
 import { findProblems } from '../../../src/server/status/problems.ts';
 import { formatOf } from '../../../src/store/core/codec.ts';
 import { whySeparate } from '../../../src/store/core/recovery-groups.ts';

@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from 'vitest';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
-import { missedStartProblems } from '../../../src/server/lrps/missed-starts.ts';
-import { foundSets } from '../../../src/server/volumes/found.ts';
+import { foundSets } from '../../../src/server/mounts/found.ts';
 import { allVolumeProblems, oldCopyNotes } from '../../../src/server/volumes/problems.ts';
+import { missedStartProblems } from '../../../src/server/workloads/missed-starts.ts';
 import { Shop } from './shop.ts';
 
 const data = { domain: 'shop', name: 'data' };

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { imagesToRemove, type PulledImage, type StoredImage, unusedImages } from './old-images.ts';
+import type { StoredImage } from '../../core/stored-image.ts';
+import { imagesToRemove, type PulledImage, unusedImages } from './old-images.ts';
 
 const digest = (letter: string): string => `sha256:${letter.repeat(64)}`;
 const mb = 1_048_576;

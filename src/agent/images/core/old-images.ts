@@ -5,6 +5,7 @@
 
 import type { Millis } from '../../../model/ids.ts';
 import { fullImageName, repositoryOf, splitImage } from '../../../model/image-name.ts';
+import type { StoredImage } from '../../core/stored-image.ts';
 
 /** An image that Skep pulled or received. */
 export interface PulledImage {
@@ -14,16 +15,6 @@ export interface PulledImage {
   readonly at: Millis;
   /** No registry could give it again. */
   readonly isPushed?: boolean | undefined;
-}
-
-/** An image as the engine lists it. */
-export interface StoredImage {
-  readonly id: string;
-  /** With tags and with digests. */
-  readonly names: readonly string[];
-  /** A container needs it, running or not. */
-  readonly isUsed: boolean;
-  readonly bytes: number;
 }
 
 /** Removing an image takes a second, and the disk is looked at again soon. */

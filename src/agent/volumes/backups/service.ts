@@ -17,7 +17,7 @@ import { targetKey } from '../../../model/backup-target.ts';
 import type { Repository } from '../../../model/volume-backup.ts';
 import { type Limit, limit } from '../../limit.ts';
 import { drain, sendControl, sendData } from '../../links/send.ts';
-import type { StreamService } from '../../links/streams.ts';
+import type { StreamService } from '../../links/stream-service.ts';
 import { backupsAmong, latestSettings } from '../core/restic-text.ts';
 import type { ImageFiles } from '../image-files.ts';
 import { inAll } from '../nesting.ts';

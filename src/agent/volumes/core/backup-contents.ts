@@ -1,7 +1,7 @@
 /** What a backup holds and what a restore wrote, in a form in which the two compare. restic compares the content. */
 import { z } from 'zod';
 import { SkepError } from '../../../base/core/errors.ts';
-import { withText } from './text-hash.ts';
+import { withText } from '../../core/text-hash.ts';
 
 /** For `find -printf`. */
 export const restoredFormat = '%y %s %P\\0';

@@ -1,6 +1,6 @@
 /** What the files of a volume are like. Looking for holes and compressing each read every byte, and not all data needs them. */
 
-export interface Spot {
+export interface SamplePosition {
   readonly path: string;
   readonly inode: string;
   readonly at: number;
@@ -10,7 +10,7 @@ export interface Content {
   readonly hasHoles: boolean;
   readonly largestBytes: number;
   /** Evenly spread over all bytes. A few megabytes have none. */
-  readonly spots: readonly Spot[];
+  readonly spots: readonly SamplePosition[];
 }
 
 /** A smaller file may lie in its inode, and take no block. */
@@ -22,7 +22,7 @@ export const hasHoles = (size: number, diskBytes: number): boolean => size - dis
 export class ContentTally implements Content {
   hasHoles = false;
   largestBytes = 0;
-  spots: Spot[] = [];
+  spots: SamplePosition[] = [];
   #bytes = 0;
   #stride = 4 * 2 ** 20;
 

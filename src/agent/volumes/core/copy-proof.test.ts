@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { listingOf } from '../../../../test/kit/volumes/listings.ts';
+import { textHash } from '../../core/text-hash.ts';
 import { Digests, type ReadOptions } from './copy-proof.ts';
 import { NumberTable } from './number-table.ts';
-import { textHash } from './text-hash.ts';
 
 const asLink = (line: string): string =>
   line.endsWith(' c/') ? `${line.replace(' f 9', ' l 4')}/etc` : line;

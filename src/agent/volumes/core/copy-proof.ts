@@ -3,6 +3,8 @@
  * ends of a copy make one from their own disks. A digest is kept while the inode and ctime of its file stay the same, so
  * a proof reads only what has changed.
  */
+
+import { sumOf, textHash, withText } from '../../core/text-hash.ts';
 import {
   coarseTickMs,
   ctimeOf,
@@ -15,7 +17,6 @@ import {
   parentOf,
 } from './listing.ts';
 import { NumberTable } from './number-table.ts';
-import { sumOf, textHash, withText } from './text-hash.ts';
 
 export interface ReadOptions {
   /** Files with an older ctime do not change without getting a new one. */

@@ -1,10 +1,10 @@
 /** Finds the files in a copy that are missing or different in the active data. */
 import type { Difference, IndexBatch } from '../../../api/volumes/copy-comparison.ts';
 import { filesMax, type VolumeFile } from '../../../api/volumes/restore-points.ts';
+import { textHash } from '../../core/text-hash.ts';
 import { versionOf } from './fingerprinter.ts';
 import type { Entry } from './listing.ts';
 import { NumberTable } from './number-table.ts';
-import { textHash } from './text-hash.ts';
 
 type Status = NonNullable<VolumeFile['inActiveData']>;
 

@@ -2,9 +2,9 @@
 
 import { plural } from '../../../base/core/text.ts';
 import { type Fingerprint, sampleSize } from '../../../model/volume-fingerprint.ts';
+import { textHash, withText } from '../../core/text-hash.ts';
 import { type Directory, type Entry, filesOf, ownEntry } from './listing.ts';
 import type { SetLabel } from './set-label.ts';
-import { textHash, withText } from './text-hash.ts';
 
 /** Identifies a file's content from its metadata. It omits the inode and ctime, so it survives `cp -a`. */
 export const versionOf = ({ kind, size, mtime, target }: Entry): string =>

@@ -8,7 +8,7 @@ import { orderOf } from '../../../model/backup-manifest.ts';
 import type { BackupTarget } from '../../../model/backup-target.ts';
 import { recordedHostnameSchema } from '../../../model/hostname.ts';
 import type { Backup, BackupKeys, Writer } from '../../../model/volume-backup.ts';
-import { readOnlyPlaces } from './volume-doctor.ts';
+import { readOnlyPlaces } from '../../core/volume-doctor.ts';
 
 /**
  * Every pass is written as unfinished. It becomes a backup only when the cell knows that nothing wrote meanwhile. So

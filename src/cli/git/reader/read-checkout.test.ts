@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Files, writeTree } from '../../../../test/kit/applications/git-server.ts';
-import type { CheckoutRequest } from '../../../api/follow/checkout.ts';
+import type { CheckoutRequest } from '../../../api/gitops/checkout.ts';
 import { readCheckout } from './read-checkout.ts';
 
 const web = (service = '', top = '') => `services:\n  web:\n    image: web:1\n    ${service}\n${top}`;

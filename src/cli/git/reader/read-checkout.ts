@@ -2,8 +2,8 @@
 import { statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { type CheckoutAnswer, type CheckoutJob, pathInCheckout } from '../../../api/follow/checkout.ts';
-import { ignoredFilesText } from '../../../api/follow/follow-text.ts';
+import { type CheckoutAnswer, type CheckoutJob, pathInCheckout } from '../../../api/gitops/checkout.ts';
+import { ignoredFilesText } from '../../../api/gitops/follow-text.ts';
 import { messageOf } from '../../../base/core/errors.ts';
 import {
   marksFor,
@@ -19,7 +19,7 @@ import type { Reading } from '../../../compose/read/reading.ts';
 import { sortFiles } from '../../../compose/traefik/own-files.ts';
 import { routingOf } from '../../../compose/traefik/traefik.ts';
 import { type Disk, type DiskItem, pathsOf } from '../../../compose/translate/disk.ts';
-import { Spot } from '../../../compose/translate/spot.ts';
+import { Location } from '../../../compose/translate/location.ts';
 import { type Translation, translate, withoutStored } from '../../../compose/translate/translate.ts';
 import { itemAt } from '../../applications/disk.ts';
 import { textAt } from '../../applications/project-files.ts';
@@ -159,7 +159,7 @@ async function diskOf(checkout: Checkout, reading: Reading): Promise<Disk> {
 /** What only `skep up` does, on somebody's machine. */
 function clientFindings({ project, sources }: Reading, { builds, backups = [] }: Translation): Finding[] {
   const findings: Finding[] = [];
-  const top = new Spot(sources, findings);
+  const top = new Location(sources, findings);
   for (const { service } of builds)
     top
       .at('services', service, 'build')

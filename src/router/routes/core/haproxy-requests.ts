@@ -1,5 +1,5 @@
 /** Finds the requests that instances still work on, in what HAProxy answers to `show sess`. */
-import type { OpenRequests } from '../../../api/services/connection-shapes.ts';
+import type { OpenRequests } from '../../../api/networking/connection-shapes.ts';
 import { streamSilenceMs } from './haproxy-limits.ts';
 import { loginBackend } from './haproxy-login.ts';
 import type { Target } from './haproxy-targets.ts';

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import type { OpenRequests } from '../../../api/networking/connection-shapes.ts';
 import {
   type EdgeGap,
   type EdgeList,
@@ -10,7 +11,6 @@ import {
   edgeGapsMax,
   needsProxy,
 } from '../../../api/routes/edge-shapes.ts';
-import type { OpenRequests } from '../../../api/services/connection-shapes.ts';
 import { pause } from '../../../base/clock.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import type { Rng } from '../../../base/core/rng.ts';

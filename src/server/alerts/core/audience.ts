@@ -1,12 +1,9 @@
 /** Which channels want an alert, and which mutes hold it back. */
-import { kindOfCode } from '../../../api/status/problem-codes.ts';
+import { kindOfCode, restoredCode } from '../../../api/status/problem-codes.ts';
 import type { AlertChannel, AlertFacts, Mute } from '../../../model/alert.ts';
 import type { Millis } from '../../../model/ids.ts';
 
 type About = Pick<AlertFacts, 'code' | 'subject' | 'severity' | 'applications'>;
-
-/** It is no problem. Every channel gets it, because each may wait for the end of a forgotten alert. */
-export const restoredCode = 'store.restored';
 
 export function wants(channel: AlertChannel, { code, subject, severity, applications }: About): boolean {
   if (channel.kind === 'heartbeat' || (code === 'alert.channel' && subject === channel.name)) return false;

@@ -1,5 +1,5 @@
 /** Decides which incidents become alerts, when an alert is over, and which channel must hear of it. */
-import { kindOfCode } from '../../../api/status/problem-codes.ts';
+import { kindOfCode, restoredCode } from '../../../api/status/problem-codes.ts';
 import { type Rng, randomName } from '../../../base/core/rng.ts';
 import { andMore, clipped } from '../../../base/core/text.ts';
 import {
@@ -10,7 +10,7 @@ import {
   alertFactsSchema,
 } from '../../../model/alert.ts';
 import type { Millis } from '../../../model/ids.ts';
-import { restoredCode, wants } from './audience.ts';
+import { wants } from './audience.ts';
 import { calmMaxMs, calmMinMs, type History, type Observed, type Track } from './history.ts';
 
 export interface Situation<T extends Observed = Observed> {

@@ -10,7 +10,7 @@ import { newVolume, type Volume } from '../../../model/volume.ts';
 import { volumeMounts, volumesOf, volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumeOf } from '../../../store/core/volumes.ts';
-import { ownLrp } from '../records.ts';
+import { ownLrp } from '../../records/applications.ts';
 import { isStopped } from '../service-change.ts';
 
 export interface ServicePart {

@@ -4,7 +4,7 @@ import { withFailover } from '../../../api/failover/setting.ts';
 import type { Plan } from '../../../api/status/plan-shapes.ts';
 import { routeName } from '../../../model/route.ts';
 import { newMirror } from '../../../model/volume-mirror.ts';
-import type { DatabasePlan } from '../../mirror/eligibility.ts';
+import type { DatabasePlan } from '../../failover/mirror/eligibility.ts';
 import { withVolumeFailover } from '../failover.ts';
 import type { Prepared } from '../prepare.ts';
 import { hostsOf, localVolumes, neededServices, type Parts, routesOf } from './parts.ts';

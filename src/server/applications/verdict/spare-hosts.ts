@@ -10,10 +10,10 @@ import type { CellId } from '../../../model/ids.ts';
 import { applicationKey } from '../../../store/core/keys.ts';
 import { hostDirectoriesOf } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
-import { StandbyPreparer } from '../../failover/standby-preparer.ts';
 import type { Term } from '../../leader-loop.ts';
+import { isApplying, readRevision } from '../../records/applications.ts';
+import { StandbyPreparer } from '../../volumes/standby-preparer.ts';
 import { decodeRecord, put, write } from '../../write.ts';
-import { isApplying, readRevision } from '../records.ts';
 import { currentParts, hasLocalVolumes, type ServicePart, usesFailover } from './parts.ts';
 
 const checkEveryMs = { pending: 2_000, complete: 15_000 };

@@ -3,7 +3,7 @@
  * period in which all metrics were known. So a silent host or a new leader can delay a step down, but never cause one.
  */
 
-import { waitText } from '../../../api/lrps/autoscale-text.ts';
+import { waitText } from '../../../api/workloads/autoscale-text.ts';
 import { type Autoscale, downBelow, upAbove, withinRange } from '../../../model/autoscale.ts';
 import type { Millis } from '../../../model/ids.ts';
 

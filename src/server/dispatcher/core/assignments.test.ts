@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
+import type { AssignmentItem } from '../../../api/cells/assignment-item.ts';
 import { type ActualLrp, claim, newActualLrp } from '../../../model/actual-lrp.ts';
 import { type DesiredLrp, desiredLrpSpecSchema, desireLrp } from '../../../model/desired-lrp.ts';
 import type { CellId, InstanceGuid, ProcessGuid } from '../../../model/ids.ts';
 import { desireTask, taskSpecSchema } from '../../../model/task.ts';
-import { type AssignmentItem, diffAssignments } from './assignments.ts';
+import { diffAssignments } from './assignments.ts';
 
 const desired: DesiredLrp = desireLrp(desiredLrpSpecSchema.parse({ guid: 'web', image: 'busybox' }), 1, 'e');
 const key = { instanceGuid: 'i-1' as InstanceGuid, cellId: 'cell-1' as CellId };

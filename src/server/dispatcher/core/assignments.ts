@@ -1,17 +1,9 @@
 /** The difference between what a cell was told last and what it must know now. */
 
+import type { AssignmentItem } from '../../../api/cells/assignment-item.ts';
 import { type AssignedLrp, isSameHostname } from '../../../api/cells/cell-protocol.ts';
 import { definitionOf } from '../../../model/desired-lrp.ts';
 import type { Task } from '../../../model/task.ts';
-
-/** One instance or task that a cell must run. A server holds one for each, so it is kept small. */
-export type AssignmentItem = {
-  /** The instance guid, or the name of the task. `gone` lists these. */
-  readonly id: string;
-  /** The key and the revision of its record. */
-  readonly key: string;
-  readonly revision: number;
-} & ({ readonly lrp: AssignedLrp } | { readonly task: Task });
 
 /** What a cell was told last, by id. */
 export type SentAssignments = ReadonlyMap<string, AssignmentItem>;

@@ -1,7 +1,7 @@
 /** The paths over which connections come to some hosts, as steps of `skep why`. */
 import type { MeshPath } from '../../../api/mesh/path-routes.ts';
 import { fewPaths, morePathsText, pathSeverity, pathText } from '../../../api/mesh/path-text.ts';
-import type { TraceStep } from '../../../api/services/service-shapes.ts';
+import type { TraceStep } from '../../../api/networking/service-shapes.ts';
 
 /** @param from the hosts where connections begin */
 export function pathSteps(

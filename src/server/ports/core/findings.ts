@@ -1,5 +1,5 @@
 /** What the doctor and `skep why` say about the ports that hosts have tried. */
-import type { TraceStep } from '../../../api/services/service-shapes.ts';
+import type { TraceStep } from '../../../api/networking/service-shapes.ts';
 import { type Check, check } from '../../../api/status/doctor-shapes.ts';
 import { plural, someOf } from '../../../base/core/text.ts';
 import type { NeededPort } from './needed-ports.ts';

@@ -20,10 +20,10 @@ import {
 import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import { certificateUses, httpsSettingsOf } from '../../../store/core/route-certificates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../../context.ts';
+import { choiceOfCertificates, sealedPut } from '../../records/sealed.ts';
 import { decodeRecord, put, putEvent, write } from '../../write.ts';
 import { readCertificates, readChain } from './chain.ts';
 import { importCertificate } from './import.ts';
-import { choiceOfCertificates, sealedPut } from './sealed.ts';
 import { certificateViews } from './views.ts';
 
 const changed = (context: ApiContext, call: Call, subject: string, message: string) =>

@@ -6,9 +6,9 @@ import type { KeyPair } from '../../../base/certificates.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { routeCertificateKey, sealedKey } from '../../../store/core/keys.ts';
 import type { ApiContext, Call } from '../../context.ts';
+import { choiceOfCertificates, sealedPut } from '../../records/sealed.ts';
 import { decodeRecord, put, putEvent, write } from '../../write.ts';
 import { readChain } from './chain.ts';
-import { choiceOfCertificates, sealedPut } from './sealed.ts';
 
 /** As many as Let's Encrypt signs at once. */
 const hostsMax = 100;

@@ -26,10 +26,10 @@ import { httpsSettingsKey, routeCertificateKey, sealedKey } from '../../../store
 import { certificateUses, httpsSettingsOf } from '../../../store/core/route-certificates.ts';
 import type { Call } from '../../context.ts';
 import { leaderLoop, type Term } from '../../leader-loop.ts';
+import { openSealed } from '../../records/sealed.ts';
 import { RenewalAdvice } from './advice.ts';
 import { type Chain, readChain } from './chain.ts';
 import { type Issuing, planOrder, prepareAccount, prepareRoot, signInternal } from './obtain.ts';
-import { openSealed } from './sealed.ts';
 import { type CertificateChange, storeChanges, storeIssued } from './store.ts';
 
 const ordersMax = 4;

@@ -17,9 +17,9 @@ import {
 import { edgeHosts } from '../../../store/core/edge-hosts.ts';
 import { dnsProviderKey, httpsSettingsKey, sealedKey } from '../../../store/core/keys.ts';
 import type { ApiContext, Call } from '../../context.ts';
+import { openSealed, sealedPut } from '../../records/sealed.ts';
 import { decodeRecord, put, write } from '../../write.ts';
 import type { Acme, Order } from './acme.ts';
-import { openSealed, sealedPut } from './sealed.ts';
 
 export interface Issuing extends ApiContext {
   readonly maker: CertificateMaker;

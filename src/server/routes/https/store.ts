@@ -6,8 +6,8 @@ import type { RouteCertificate } from '../../../model/route-certificate.ts';
 import type { Put } from '../../../store/bbs.ts';
 import { routeCertificateKey, sealedKey } from '../../../store/core/keys.ts';
 import type { ApiContext, Call } from '../../context.ts';
+import { sealedPut } from '../../records/sealed.ts';
 import { decodeRecord, put, putEvent, write } from '../../write.ts';
-import { sealedPut } from './sealed.ts';
 
 const storeTries = 30;
 

@@ -1,8 +1,8 @@
 /** How a cell is, and why, for its row. */
 
 import { diskBadPercent, diskWarnPercent } from '../../../api/cells/host-inspection.ts';
-import { noAnswer, type RowHealth } from '../../../api/lrps/row-health.ts';
 import { hostProblemText } from '../../../api/status/status-text.ts';
+import { noAnswer, type RowHealth } from '../../../api/workloads/row-health.ts';
 import { andMore } from '../../../base/core/text.ts';
 import type { CellPresence } from '../../../model/cell.ts';
 import type { CellSpec } from '../../../model/cell-spec.ts';

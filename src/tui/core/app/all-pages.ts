@@ -29,11 +29,11 @@ import { brainPage } from '../pages/brain-page.ts';
 import { imagesPage } from '../pages/images-page.ts';
 import type { PageFactories } from '../pages.ts';
 import { orAway } from '../problems/problems-page.ts';
+import { reasonText } from '../resources/reasons.ts';
+import { resourceOf } from '../resources/resource.ts';
 import { routesPage } from '../routes/routes-page.ts';
 import { type Subject, subjectName } from '../subject.ts';
 import { textPage } from '../text-page.ts';
-import { reasonText } from '../things/reasons.ts';
-import { thingOf } from '../things/thing.ts';
 import { timedPage } from '../timed-page.ts';
 import { definitionPage } from '../updates/definition-page.ts';
 import { historyPage } from '../updates/history-page.ts';
@@ -65,11 +65,11 @@ export function allPages({ yaml, linear }: PageParts): PageFactories {
     describe: (subject) => orAway(pages, subject, describePage(subject)),
     raw: (subject) => orAway(pages, subject, rawPage(subject, yaml)),
     tree: treePage,
-    why: (subject) => pages.reasons(thingOf(subject)),
-    reasons: (thing) =>
+    why: (subject) => pages.reasons(resourceOf(subject)),
+    reasons: (resource) =>
       timedPage((at) => {
-        const page = textPage(reasonText(thing, at));
-        return thing.kind === 'host' ? orAway(pages, thing.subject, page) : page;
+        const page = textPage(reasonText(resource, at));
+        return resource.kind === 'host' ? orAway(pages, resource.subject, page) : page;
       }),
     metrics: (subject) => timedPage((at) => metricsPage(subject, at)),
     story: storyPage,
@@ -78,7 +78,7 @@ export function allPages({ yaml, linear }: PageParts): PageFactories {
         const texts = {
           describe: describeText,
           raw: (subject: Subject) => rawText(subject, yaml),
-          why: (subject: Subject) => reasonText(thingOf(subject), at),
+          why: (subject: Subject) => reasonText(resourceOf(subject), at),
         };
         return textPage(severalText(what, subjects.map(subjectName), subjects.map(texts[what])));
       }),

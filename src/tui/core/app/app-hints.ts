@@ -67,7 +67,7 @@ function hintsOf(model: AppModel, columns: number, offers: Offers): readonly Hin
     return key === undefined || offers.obstacleOf(id) ? [] : [hintOf([keyName(key), hintWord(page, id)])];
   };
   const filter: readonly ActionId[] = page.noFilter === undefined ? ['filter'] : [];
-  const always: readonly ActionId[] = [...(page.thing ? ['menu' as const] : filter), 'command', 'help'];
+  const always: readonly ActionId[] = [...(page.resource ? ['menu' as const] : filter), 'command', 'help'];
   const common = model.dialogs.length > 0 ? [] : always.slice(columns < narrowColumns ? -1 : 0).flatMap(hint);
   // The rows of help and of the menu show their keys.
   const acting = offers.ids.filter((id) =>
@@ -85,7 +85,7 @@ function hintsOf(model: AppModel, columns: number, offers: Offers): readonly Hin
     first < 0 ? own.length : first,
     0,
     ...common,
-    ...(page.thing ? filter.flatMap(hint) : []),
+    ...(page.resource ? filter.flatMap(hint) : []),
   );
 }
 

@@ -7,8 +7,8 @@ import type { ActionId } from '../actions.ts';
 import { emptyWorkspace, focusSession, workspacePaste, workspaceTick } from '../consoles/workspace.ts';
 import { perform } from '../keys.ts';
 import type { Effect, Page, PageEvent } from '../page.ts';
+import { pageKeys } from '../resources/resource-keys.ts';
 import type { Key } from '../screen/key.ts';
-import { pageKeys } from '../things/thing-keys.ts';
 import { escapeKey, isAlt } from './app-alt.ts';
 import {
   type AppMessage,

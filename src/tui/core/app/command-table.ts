@@ -13,17 +13,17 @@ import { pathsCommand } from '../mesh/paths-page.ts';
 import type { Effect, Page } from '../page.ts';
 import type { ListRequest } from '../pages.ts';
 import { problemsCommand } from '../problems/problems-page.ts';
+import { lrpsOf } from '../resources/resource.ts';
 import { schedulesCommand } from '../schedules/schedule-pages.ts';
 import { secretsCommand } from '../secrets/secrets-page.ts';
 import type { Subject } from '../subject.ts';
-import { lrpsOf } from '../things/thing.ts';
 import { updateCommands } from '../updates/update-commands.ts';
 import { volumesCommand } from '../volumes/volume-pages.ts';
 import type { AppModel } from './app-model.ts';
 import { type Command, type CommandInput, settingCommands } from './command-settings.ts';
 import { pagesCommand } from './help-page.ts';
-import { withThings } from './named-things.ts';
-import { thingCommands } from './thing-commands.ts';
+import { withResources } from './named-resources.ts';
+import { resourceCommands } from './resource-commands.ts';
 
 const open = (page: Page): readonly Effect[] => [{ do: 'open', page }];
 /** The part of a list that is about the named thing. */
@@ -32,25 +32,26 @@ const listAbout = (
   request: ListRequest,
   { model, pages }: Pick<CommandInput, 'model' | 'pages'>,
 ) =>
-  withThings([name], model, {}, (thing) => {
-    if ('subject' in thing && thing.subject.kind === 'instance') return open(pages.instance(thing.subject));
-    if (thing.kind === 'task') return open(pages.task(thing.name));
-    const [guid, ...others] = lrpsOf(thing);
+  withResources([name], model, {}, (resource) => {
+    if ('subject' in resource && resource.subject.kind === 'instance')
+      return open(pages.instance(resource.subject));
+    if (resource.kind === 'task') return open(pages.task(resource.name));
+    const [guid, ...others] = lrpsOf(resource);
     const scope =
-      thing.kind === 'host'
-        ? { cell: thing.name }
-        : thing.kind === 'application'
-          ? { domain: thing.name }
+      resource.kind === 'host'
+        ? { cell: resource.name }
+        : resource.kind === 'application'
+          ? { domain: resource.name }
           : undefined;
-    if (scope === undefined && guid === undefined) return warn(`${thing.name} has no instances`);
+    if (scope === undefined && guid === undefined) return warn(`${resource.name} has no instances`);
     if (scope === undefined && others.length > 0)
-      return open(pages.list({ ...request, filter: `instance:^(${lrpsOf(thing).join('|')})/` }));
+      return open(pages.list({ ...request, filter: `instance:^(${lrpsOf(resource).join('|')})/` }));
     return open(pages.list({ ...request, scope: { ...request.scope, ...(scope ?? { guid }) } }));
   });
 
 const aboutSubject = (name: string, model: AppModel, page: (subject: Subject) => Page) =>
-  withThings([name], model, { kinds: ['lrp', 'task', 'host'] }, (thing) =>
-    'subject' in thing ? open(page(thing.subject)) : [],
+  withResources([name], model, { kinds: ['lrp', 'task', 'host'] }, (resource) =>
+    'subject' in resource ? open(page(resource.subject)) : [],
   );
 
 /**
@@ -190,7 +191,7 @@ export const commands: readonly Command[] = [
   { ...listCommand('routes', ['route-data'], 'guid'), help: 'Routing metadata for external load balancers' },
   listCommand('services', ['services', 'svc'], 'domain'),
   ...pageCommands,
-  ...thingCommands,
+  ...resourceCommands,
   problemsCommand,
   ...updateCommands,
   ...forwardCommands,

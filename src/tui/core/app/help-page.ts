@@ -109,15 +109,15 @@ const menuColumns = [
 export function menuPage(page: Page, offers: Offers): Page | undefined {
   const ids = Object.keys(offers.row) as ActionId[];
   if (ids.length === 0 || page.kind === 'help') return undefined;
-  const { thing, marked = [] } = page;
+  const { resource, marked = [] } = page;
   const about =
     marked.length > 0
       ? someOf(
           marked.map(({ name }) => name),
           3,
         )
-      : thing
-        ? `${thing.kind} ${thing.name}`
+      : resource
+        ? `${resource.kind} ${resource.name}`
         : 'the selected row';
   return listOf('menu', 'actions', {
     above: [{ text: `Actions for ${about}`, role: 'title' }],

@@ -2,10 +2,10 @@
 import { type ActionId, actionIds, actions, moving, tabling } from '../actions.ts';
 import { bind, formerKeys, hasKeptKey } from '../keymap.ts';
 import type { Keys, Page } from '../page.ts';
+import { resourceHints } from '../resources/resource-actions.ts';
+import { kindsWith, notFor, pageKeys } from '../resources/resource-keys.ts';
 import { keyName, keyTitle } from '../screen/key.ts';
 import { paneActions } from '../split/pane-actions.ts';
-import { thingHints } from '../things/thing-actions.ts';
-import { kindsWith, notFor, pageKeys } from '../things/thing-keys.ts';
 import { type AppModel, type AppParts, contextOf, flashed, topOf } from './app-model.ts';
 import { refusalOf } from './read-only.ts';
 
@@ -62,8 +62,8 @@ export function actionOfKey(model: AppModel, key: string, parts: AppParts): Acti
   return isMove ? only : offersOf(model, parts).actionOf(key);
 }
 
-export const hintWord = ({ hintWords, thing }: Page, id: ActionId): string =>
-  hintWords?.[id] ?? (thing && thingHints[thing.kind]?.[id]) ?? actions[id].hint;
+export const hintWord = ({ hintWords, resource }: Page, id: ActionId): string =>
+  hintWords?.[id] ?? (resource && resourceHints[resource.kind]?.[id]) ?? actions[id].hint;
 
 /** What the key did here in an earlier release, and what does that now. Undefined: nothing has changed. */
 export function movedText(model: AppModel, key: string, parts: AppParts): string | undefined {
@@ -85,7 +85,12 @@ export function refuseKey(model: AppModel, key: string, { keysOf }: AppParts): A
 }
 
 export function refuseAction(model: AppModel, action: ActionId): AppModel {
-  const { thing, outline } = topOf(model).page;
+  const { resource, outline } = topOf(model).page;
   if (outline?.rows && outline.row === undefined) return flashed(model, 'warn', 'this row is still loading');
-  return flashed(model, 'warn', notFor(action, thing), thing ? 'press . for actions' : 'press ? for help');
+  return flashed(
+    model,
+    'warn',
+    notFor(action, resource),
+    resource ? 'press . for actions' : 'press ? for help',
+  );
 }

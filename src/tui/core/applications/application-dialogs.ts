@@ -22,9 +22,9 @@ import { commandQuestion } from '../dialogs/question.ts';
 import { restartDialog } from '../dialogs/restart-dialog.ts';
 import { call, type Page } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
+import { resourceOf } from '../resources/resource.ts';
 import type { Role } from '../screen/theme.ts';
 import { problemText } from '../subject.ts';
-import { thingOf } from '../things/thing.ts';
 
 const warn = (text: string): Line => ({ text, role: 'warn' });
 const roles: Readonly<Record<string, Role>> = { '+': 'ok', '-': 'bad' };
@@ -205,7 +205,9 @@ export function restartAllDialog(name: string): Page {
     input: { params: { name } },
     answered({ services }) {
       const running = services.filter(({ wanted, completed }) => wanted > completed);
-      const targets = running.map(({ guid, wanted }) => thingOf({ kind: 'lrp', guid }, { desired: wanted }));
+      const targets = running.map(({ guid, wanted }) =>
+        resourceOf({ kind: 'lrp', guid }, { desired: wanted }),
+      );
       return {
         page:
           targets.length === 0

@@ -3,7 +3,7 @@
 import type { ApplicationRow, ApplicationView } from '../../../api/applications/application-shapes.ts';
 import { stepWord } from '../../../api/applications/application-text.ts';
 import { verdictLines } from '../../../api/failover/verdict.ts';
-import { followLines } from '../../../api/follow/follow-text.ts';
+import { followLines } from '../../../api/gitops/follow-text.ts';
 import { personOf } from '../../../api/status/event-text.ts';
 import { imageName } from '../columns-format.ts';
 import { timeText, withLocalTimes } from '../details/lines.ts';

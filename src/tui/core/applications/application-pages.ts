@@ -8,9 +8,9 @@ import { asks } from '../keys.ts';
 import type { Content, RowsContext } from '../lists/list-spec.ts';
 import { type Page, poll, type Row } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
+import { applicationResource } from '../resources/resource.ts';
 import { type RowsSpec, rowsPage } from '../rows-page.ts';
 import { localColumn } from '../table.ts';
-import { applicationThing } from '../things/thing.ts';
 import { revisionDialog } from './application-dialogs.ts';
 import { gitLines, headLines, reasonLines, stepLines } from './application-lines.ts';
 import { drawing } from './drawing.ts';
@@ -54,7 +54,7 @@ const pageAbout = (
     content: (view, context) => ({
       ...content(view, context),
       none: `${name} has no services. See its history for earlier revisions.`,
-      thing: applicationThing(view),
+      resource: applicationResource(view),
     }),
   });
 

@@ -7,11 +7,11 @@ import type {
 import type { ViewColumn } from '../../../api/views/view-columns.ts';
 import type { Content, RowsContext } from '../lists/list-spec.ts';
 import type { Row } from '../page.ts';
+import { resourceOf } from '../resources/resource.ts';
 import { widthOf } from '../screen/text.ts';
 import type { Glyphs } from '../screen/theme.ts';
 import { localColumn } from '../table.ts';
 import type { TextLine } from '../text-line.ts';
-import { thingOf } from '../things/thing.ts';
 import { instanceSeverity, readyText, signOf, volumesOf } from './service-facts.ts';
 import { type Link, usersFirst, wiring } from './wiring.ts';
 
@@ -135,7 +135,7 @@ export function drawing(view: ApplicationView, { size, glyphs }: RowsContext): O
       values: { ...values, ready: readyText(service), uses: usesText(view, key) },
       severity: signOf(service),
       details: () => details(view, service),
-      thing: thingOf({ kind: 'lrp', guid: service.guid }, { desired: service.wanted }),
+      resource: resourceOf({ kind: 'lrp', guid: service.guid }, { desired: service.wanted }),
     };
   });
   const numbers = places.flatMap(({ title, cells }) =>

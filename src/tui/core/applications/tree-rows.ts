@@ -5,13 +5,13 @@ import type {
   ApplicationServiceView,
   ApplicationView,
 } from '../../../api/applications/application-shapes.ts';
-import { commitCell } from '../../../api/follow/follow-text.ts';
-import { sidecarCounts } from '../../../api/lrps/sidecar-text.ts';
+import { commitCell } from '../../../api/gitops/follow-text.ts';
 import { mirrorSummary } from '../../../api/mirror/text.ts';
 import { routeProblemText } from '../../../api/routes/route-text.ts';
 import { scheduleProblemText } from '../../../api/schedules/schedule-text.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
+import { sidecarCounts } from '../../../api/workloads/sidecar-text.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import { withSidecarName } from '../../../model/sidecar-use.ts';
 import { formatCount, imageName } from '../columns-format.ts';
@@ -21,13 +21,19 @@ import type { RowsContext } from '../lists/list-spec.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
 import { byHealth, reasonOf, severityOf } from '../lists/view-state.ts';
 import { type PageContext, type Row, viewWant, type Want } from '../page.ts';
+import {
+  applicationResource,
+  lrpsOf,
+  membersOf,
+  resourceOf,
+  sidecarResource,
+} from '../resources/resource.ts';
 import { routesWant } from '../routes/route-page.ts';
 import { routeRow } from '../routes/routes-page.ts';
 import { failingPercent } from '../routes/traffic.ts';
 import { scheduleRow, schedulesWant } from '../schedules/schedule-pages.ts';
 import { stateName } from '../subject.ts';
 import { localColumn } from '../table.ts';
-import { applicationThing, lrpsOf, membersOf, sidecarThing, thingOf } from '../things/thing.ts';
 import { updateNote } from '../updates/two-definitions.ts';
 import { volumeRow, volumesWant } from '../volumes/volume-pages.ts';
 import { instanceSeverity, readyText, signOf } from './service-facts.ts';
@@ -95,13 +101,13 @@ function serviceRows(
       key: guid,
       values: { ...values, name: service, count, on: hostsText(cells, context), why },
       severity: lrp && severityOf('lrps', lrp),
-      thing: thingOf(subject, values),
+      resource: resourceOf(subject, values),
     },
     ...sidecars.map((name) => ({
       key: withSidecarName(guid, name),
       parent: guid,
       values: { ...blank, name: `+${name}`, why: 'sidecar' },
-      thing: sidecarThing(subject, name),
+      resource: sidecarResource(subject, name),
     })),
   ];
 }
@@ -109,7 +115,7 @@ function serviceRows(
 /** A row of another list, with the columns of the tree. */
 const partRow = (row: Row, values: Row['values']): Row => ({
   ...row,
-  key: `${row.thing?.kind} ${row.key}`,
+  key: `${row.resource?.kind} ${row.key}`,
   severity: row.severity ?? 'ok',
   values: { ...blank, ...values },
 });
@@ -121,7 +127,7 @@ function partsOf(applications: readonly ApplicationRow[], context: RowsContext):
   const owners = new Map(
     applications.flatMap((one) => membersOf(one).map(({ guid }) => [guid, one.name] as const)),
   );
-  const ownerOf = ({ thing }: Row): string => owners.get((thing && lrpsOf(thing)[0]) ?? '') ?? '';
+  const ownerOf = ({ resource }: Row): string => owners.get((resource && lrpsOf(resource)[0]) ?? '') ?? '';
   const volumes = (answerOf(facts, 'volumes', 'listVolumes')?.rows ?? []).map((volume) => {
     const { domain, name, text, home = '', job, backup, bytes } = volume;
     const row = volumeRow(volume, context);
@@ -163,7 +169,7 @@ function partsOf(applications: readonly ApplicationRow[], context: RowsContext):
 /** Unknown while a service that runs is not measured, because a part would look like less. */
 function sumOf(rows: readonly Row[], id: string): number | null {
   const running = rows
-    .filter(({ thing, values }) => thing?.kind === 'service' && values['ready'] !== 0)
+    .filter(({ resource, values }) => resource?.kind === 'service' && values['ready'] !== 0)
     .map(({ values }) => values[id]);
   return running.length > 0 && running.every((one) => typeof one === 'number')
     ? running.reduce((sum, one) => sum + one, 0)
@@ -207,7 +213,13 @@ function branch(application: ApplicationRow, parts: readonly Row[], context: Pag
     why: reason ? joined(commit.includes(' ') && commit, reason) : calm,
   };
   return [
-    { key, values, role: 'strong', severity: (worst ?? own).severity, thing: applicationThing(application) },
+    {
+      key,
+      values,
+      role: 'strong',
+      severity: (worst ?? own).severity,
+      resource: applicationResource(application),
+    },
     ...sorted.map((row) => ({ ...row, parent: row.parent ?? key })),
   ];
 }
@@ -247,14 +259,14 @@ function instanceRows({ name, guid, instances }: ApplicationServiceView): Row[] 
       parent: guid,
       values: { ...blank, name: `${name}/${index}`, on: cellId, why },
       severity: instanceSeverity(instance),
-      thing: thingOf({ kind: 'instance', guid, index }, { cell: cellId }),
+      resource: resourceOf({ kind: 'instance', guid, index }, { cell: cellId }),
     };
   });
   const more = {
     key: `${guid}/`,
     parent: guid,
     values: { ...blank, name: 'and more', why: '' },
-    thing: thingOf({ kind: 'lrp', guid }),
+    resource: resourceOf({ kind: 'lrp', guid }),
   };
   return [...all.sort(brokenFirst).slice(0, instancesShown), ...(all.length > instancesShown ? [more] : [])];
 }
@@ -268,7 +280,7 @@ const sidecarRows = (service: ApplicationServiceView): Row[] =>
       parent: guid,
       values: { ...blank, name: `+${name}`, count: readyText(counts), why: counts.why || imageName(image) },
       severity: ended > 0 && counts.ready === 0 ? 'idle' : signOf(service),
-      thing: sidecarThing({ kind: 'lrp', guid }, name),
+      resource: sidecarResource({ kind: 'lrp', guid }, name),
     };
   });
 
@@ -283,7 +295,7 @@ export function applicationTree(view: ApplicationView, context: RowsContext): Ro
       key: guid,
       values: { ...values, name, count: readyText(service), on: '', why },
       severity: signOf(service),
-      thing: thingOf({ kind: 'lrp', guid }, values),
+      resource: resourceOf({ kind: 'lrp', guid }, values),
     };
     return [row, ...sidecarRows(service), ...instanceRows(service)];
   });

@@ -16,12 +16,12 @@ import { severityOf } from '../lists/view-state.ts';
 import type { Want } from '../page.ts';
 import { type Page, poll, type Row, viewWant } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
+import { resourceOf } from '../resources/resource.ts';
 import { rowsPage } from '../rows-page.ts';
 import { roleOfName } from '../screen/theme.ts';
 import { withPart } from '../split/with-part.ts';
 import { instanceNamed, subjectName } from '../subject.ts';
 import { localColumn } from '../table.ts';
-import { thingOf } from '../things/thing.ts';
 import { waitingText } from '../waiting.ts';
 import { cellHead } from './cell-head.ts';
 import { formatPercent, formatRate } from './chart.ts';
@@ -79,11 +79,11 @@ export function cellPage(id: string, pages: PageFactories): Page {
 }
 
 /** Keys act on the host unless an instance is selected. */
-function hostActions(id: string, facts: Facts): Pick<Content, 'thing' | 'keys'> {
+function hostActions(id: string, facts: Facts): Pick<Content, 'resource' | 'keys'> {
   const cell = answerOf(facts, 'cell', 'getCell');
   const hostShell = cell ? cell.presence.hostShell === true : null;
   return {
-    thing: thingOf({ kind: 'cell', id }, { state: cellState(cell), hostShell }),
+    resource: resourceOf({ kind: 'cell', id }, { state: cellState(cell), hostShell }),
     keys: { enter: 'nothing to open here: press Tab for the next list', cellOf: `already viewing ${id}` },
   };
 }
@@ -123,7 +123,7 @@ function instanceRows(facts: Facts, pages: PageFactories): Row[] {
       values: { ...row.values, ...values, leaving: (subject && leaving.get(subjectName(subject))) ?? null },
       order,
       severity: severityOf('instances', row),
-      ...(subject && { thing: thingOf(subject, row.values), role: roleOfName(subject.guid) }),
+      ...(subject && { resource: resourceOf(subject, row.values), role: roleOfName(subject.guid) }),
       keys: subject ? { enter: opens(() => pages.instance(subject)) } : {},
     };
   });

@@ -1,8 +1,8 @@
 /** Describes a cell in words: what it is, what is reserved, and what cannot run there. */
 
 import type { CellView } from '../../../api/endpoints.ts';
-import { offerFacts } from '../../../api/lrps/option-facts.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
+import { offerFacts } from '../../../api/workloads/option-facts.ts';
 import { formatMb } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { outerOf } from '../../../model/address.ts';

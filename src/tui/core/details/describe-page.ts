@@ -5,10 +5,10 @@ import { instanceName } from '../../../model/instance-name.ts';
 import { type Facts, rowsOf } from '../facts.ts';
 import { diskSummaryLines, disksWant } from '../hosts/host-summary.ts';
 import type { Page, PageContext } from '../page.ts';
+import { type Resource, resourceOf } from '../resources/resource.ts';
 import { type Subject, subjectName } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
 import { type TextSpec, textPage } from '../text-page.ts';
-import { type Thing, thingOf } from '../things/thing.ts';
 import { cannotLandLines, cellLines, cellState } from './describe-cell.ts';
 import { lrpLines, taskLines } from './describe-workload.ts';
 import { eventLines } from './event-lines.ts';
@@ -34,7 +34,7 @@ export function describeText(subject: Subject): TextSpec {
       ...endLines(facts, context, name),
     ],
     command: () => commandOf(subject, 'why'),
-    thing: (facts) => thingIn(subject, facts),
+    resource: (facts) => resourceIn(subject, facts),
   };
 }
 
@@ -111,7 +111,7 @@ export function whyText(subject: Subject): TextSpec {
   const isCell = subject.kind === 'cell';
   return {
     crumb: `why(${name})`,
-    thing: (facts) => thingIn(subject, facts),
+    resource: (facts) => resourceIn(subject, facts),
     title: `why ${name}`,
     wants: isCell
       ? [...recordWants(subject), largestWant, eventsWant(subject), disksWant(name)]
@@ -134,12 +134,12 @@ export function whyText(subject: Subject): TextSpec {
 }
 
 /** With what dialogs and keys need to know about it. */
-export function thingIn(subject: Subject, facts: Facts): Thing {
+export function resourceIn(subject: Subject, facts: Facts): Resource {
   if (subject.kind === 'cell')
-    return thingOf(subject, { state: cellState(answerOf(facts, 'cell', 'getCell')) });
+    return resourceOf(subject, { state: cellState(answerOf(facts, 'cell', 'getCell')) });
   const why = answerOf(facts, 'why', 'why');
   const task = answerOf(facts, 'task', 'getTask') ?? why?.task?.task;
-  if (task === undefined) return thingOf(subject, { cell: why?.instances[0]?.actual.cellId ?? '' });
+  if (task === undefined) return resourceOf(subject, { cell: why?.instances[0]?.actual.cellId ?? '' });
   const state = task.state !== 'COMPLETED' ? task.state : task.failed ? 'FAILED' : 'SUCCEEDED';
-  return thingOf(subject, { state, cell: task.cellId ?? '' });
+  return resourceOf(subject, { state, cell: task.cellId ?? '' });
 }

@@ -2,14 +2,14 @@
 
 import type { LrpView } from '../../../api/endpoints.ts';
 import { watchText } from '../../../api/images/watch-text.ts';
-import { asleepWords, autoscaleText, isAsleep } from '../../../api/lrps/autoscale-text.ts';
-import { shownEnv } from '../../../api/lrps/hidden-values.ts';
-import { healthcheckText, optionFacts } from '../../../api/lrps/option-facts.ts';
-import type { TaskView } from '../../../api/lrps/row-shapes.ts';
-import { sidecarsText } from '../../../api/lrps/sidecar-text.ts';
-import { stepsText } from '../../../api/lrps/steps-text.ts';
-import { serviceDifferences } from '../../../api/services/service-diff.ts';
+import { serviceDifferences } from '../../../api/networking/service-diff.ts';
 import { fieldText } from '../../../api/updates/definition-diff.ts';
+import { asleepWords, autoscaleText, isAsleep } from '../../../api/workloads/autoscale-text.ts';
+import { shownEnv } from '../../../api/workloads/hidden-values.ts';
+import { healthcheckText, optionFacts } from '../../../api/workloads/option-facts.ts';
+import type { TaskView } from '../../../api/workloads/row-shapes.ts';
+import { sidecarsText } from '../../../api/workloads/sidecar-text.ts';
+import { stepsText } from '../../../api/workloads/steps-text.ts';
 import { formatMb, shellWord } from '../../../base/core/text.ts';
 import { roughSpan, spanOf } from '../../../base/core/words.ts';
 import type { Check } from '../../../model/check.ts';

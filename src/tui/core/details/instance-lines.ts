@@ -1,8 +1,8 @@
 /** Describes the record of an instance as lines of keys and values. */
 
 import { type ContainerSample } from '../../../api/cells/stats-shapes.ts';
-import type { InstanceView } from '../../../api/lrps/row-shapes.ts';
-import { endedSidecarsText } from '../../../api/lrps/sidecar-text.ts';
+import type { InstanceView } from '../../../api/workloads/row-shapes.ts';
+import { endedSidecarsText } from '../../../api/workloads/sidecar-text.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../../model/address.ts';

@@ -7,11 +7,11 @@ import { type ContainerSample, statsIntervalMs } from '../../../api/cells/stats-
 import { type Facts, logLines, samplesOf } from '../facts.ts';
 import { warn } from '../keys.ts';
 import { type Page, type PageContext, poll, type Want } from '../page.ts';
+import { resourceOf } from '../resources/resource.ts';
 import { type Shared, withPart } from '../split/with-part.ts';
 import { type InstanceSubject, subjectName } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
 import { textPage } from '../text-page.ts';
-import { thingOf } from '../things/thing.ts';
 import { chartsOf, drawCharts, sparkRows } from './chart.ts';
 import { historyLines } from './event-lines.ts';
 import { containerLines, crashLines, factLines } from './instance-lines.ts';
@@ -32,7 +32,7 @@ export function instancePage(subject: InstanceSubject): Page {
     title: `instance ${name}`,
     wants: [poll('instance', 'listInstances', { query }, statsIntervalMs), eventsWant(subject)],
     moreWants: (facts) => moreWants(subject, facts),
-    thing: (facts) => thingOf(subject, { cell: recordOf(facts)?.cellId ?? '' }),
+    resource: (facts) => resourceOf(subject, { cell: recordOf(facts)?.cellId ?? '' }),
     more: { enter: () => warn(`already viewing ${name}`) },
     lines: (facts, context) => instanceLines(name, facts, context),
     command: () => `skep why ${name}`,

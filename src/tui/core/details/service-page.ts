@@ -1,13 +1,13 @@
 /** A service: where a connection to it ends, and its instances. */
 
-import type { ListedInstance } from '../../../api/services/service-list.ts';
-import type { TraceStep } from '../../../api/services/service-shapes.ts';
+import type { ListedInstance } from '../../../api/networking/service-list.ts';
+import type { TraceStep } from '../../../api/networking/service-shapes.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import { type Page, poll } from '../page.ts';
+import { resourceOf } from '../resources/resource.ts';
 import type { Subject } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
 import { textPage } from '../text-page.ts';
-import { thingOf } from '../things/thing.ts';
 import { answerOf, gap, heading, problemLines, tableLines } from './lines.ts';
 
 const everyMs = 2_000;
@@ -36,7 +36,7 @@ export function servicePage({ guid, to, from }: Connection): Page {
       ];
     },
     command: () => `skep why ${to} --from ${from}`,
-    thing: () => thingOf(lrp),
+    resource: () => resourceOf(lrp),
     names: [guid],
   });
 }

@@ -1,7 +1,7 @@
 /** The page of `skep why --at`, for the time of an event. */
 
-import { type StoryQuestion, storyCommand, storyKinds } from '../../../api/story/story-command.ts';
-import { storyPage as pageLines } from '../../../api/story/story-page.ts';
+import { type StoryQuestion, storyCommand, storyKinds } from '../../../api/timeline/story-command.ts';
+import { storyPage as pageLines } from '../../../api/timeline/story-page.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { type Page, poll } from '../page.ts';
 import { instanceNamed } from '../subject.ts';

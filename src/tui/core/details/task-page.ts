@@ -8,7 +8,7 @@ import type { Page } from '../page.ts';
 import type { Subject } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
 import { textPage } from '../text-page.ts';
-import { thingIn } from './describe-page.ts';
+import { resourceIn } from './describe-page.ts';
 import { taskLines } from './describe-workload.ts';
 import { answerOf, gap, heading, problemLines, whyLines } from './lines.ts';
 import { recordWants, whyWant } from './subject-feeds.ts';
@@ -39,7 +39,7 @@ export function taskPage(guid: string): Page {
       ];
     },
     command: () => `skep task show ${guid}`,
-    thing: (facts) => thingIn(subject, facts),
+    resource: (facts) => resourceIn(subject, facts),
   });
 }
 

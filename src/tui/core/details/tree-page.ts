@@ -5,10 +5,10 @@ import { type Facts, rowsOf } from '../facts.ts';
 import { cutRows } from '../lists/local-rows.ts';
 import { severityOf } from '../lists/view-state.ts';
 import { type Page, type Row, viewWant } from '../page.ts';
+import { resourceOf } from '../resources/resource.ts';
 import { rowsPage } from '../rows-page.ts';
 import { instanceNamed, type Subject, stateName, subjectName } from '../subject.ts';
 import { localColumn } from '../table.ts';
-import { thingOf } from '../things/thing.ts';
 
 const columns = [
   localColumn('name', 'NAME', 1, [12, 52]),
@@ -66,7 +66,7 @@ const instanceRow = (row: ViewRow, parent: string): Row => {
     parent,
     values: { ...blank, ...row.values, name: row.key, state: stateName(String(row.values['state'])) },
     severity: severityOf('instances', row),
-    thing: subject && thingOf(subject, row.values),
+    resource: subject && resourceOf(subject, row.values),
   };
 };
 
@@ -83,7 +83,7 @@ function branch(subject: Subject, instances: readonly ViewRow[], parent?: string
         )
       : instances.map((row) => instanceRow(row, key));
   const severity = running === instances.length ? 'ok' : 'warn';
-  return [{ key, parent, values, severity, thing: thingOf(subject) }, ...below];
+  return [{ key, parent, values, severity, resource: resourceOf(subject) }, ...below];
 }
 
 function lazyBranch(lrp: ViewRow, facts: Facts): Row[] {
@@ -91,14 +91,14 @@ function lazyBranch(lrp: ViewRow, facts: Facts): Row[] {
   const want = `lrp ${key}`;
   const state = `${values['running']} of ${values['desired']} running`;
   const reason = values['state'] === 'ok' ? '' : String(values['why'] || values['state']);
-  const thing = thingOf({ kind: 'lrp', guid: key }, values);
+  const resource = resourceOf({ kind: 'lrp', guid: key }, values);
   return [
     {
       key,
       isLazy: true,
       values: { ...blank, name: key, state, reason },
       severity: severityOf('lrps', lrp),
-      thing,
+      resource,
     },
     ...rowsOf(facts, want).map((row) => instanceRow(row, key)),
     ...cutRows(facts, want, columns, key),

@@ -4,9 +4,9 @@ import type { DiskConsumer, FileSystemUsage } from '../../../api/cells/host-insp
 import { fileSystemText, searchFromPercent, unlistedName } from '../../../api/cells/host-inspection.ts';
 import { formatBytes, shellWord } from '../../../base/core/text.ts';
 import type { Page } from '../page.ts';
+import { resourceOf } from '../resources/resource.ts';
 import type { TextLine } from '../text-line.ts';
 import { textPage } from '../text-page.ts';
-import { thingOf } from '../things/thing.ts';
 
 const step = (text: string, command: string): TextLine[] => [
   { text: '' },
@@ -42,7 +42,7 @@ export const consumerPage = (host: string, disk: FileSystemUsage, consumer: Disk
     crumb: `usage(${host})`,
     title: `disk usage on ${host}`,
     wants: [],
-    thing: () => thingOf({ kind: 'cell', id: host }, {}),
+    resource: () => resourceOf({ kind: 'cell', id: host }, {}),
     command: () => `skep host show ${host}`,
     lines: () => [
       { text: `${consumer.name}: ${formatBytes(consumer.bytes)}`, role: 'title' },

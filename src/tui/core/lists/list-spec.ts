@@ -6,9 +6,9 @@ import type { ErrorBody } from '../../../base/core/errors.ts';
 import type { Facts } from '../facts.ts';
 import type { CallEffect, Keys, Page, PageContext, Row, Want } from '../page.ts';
 import type { ListRequest } from '../pages.ts';
+import type { Resource } from '../resources/resource.ts';
 import type { Glyphs } from '../screen/theme.ts';
 import type { TextLine } from '../text-line.ts';
-import type { Thing } from '../things/thing.ts';
 
 export interface Content {
   readonly above?: readonly TextLine[];
@@ -20,7 +20,7 @@ export interface Content {
   readonly none: string;
   /** For every row, unless it has its own. */
   readonly keys?: Keys;
-  readonly thing?: Thing;
+  readonly resource?: Resource;
 }
 
 export interface RowsContext extends PageContext {

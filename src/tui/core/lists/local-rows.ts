@@ -33,9 +33,9 @@ export function arrange(
   const isInverse = filter.startsWith('!');
   const pattern = isInverse ? filter.slice(1) : filter;
   const matches = matcher(pattern);
-  const isFound = ({ values, thing }: Row): boolean =>
+  const isFound = ({ values, resource }: Row): boolean =>
     pattern !== '' &&
-    [thing?.name, ...columns.map(({ id }) => values[id])].some((value) => matches(String(value ?? '')));
+    [resource?.name, ...columns.map(({ id }) => values[id])].some((value) => matches(String(value ?? '')));
   const name = columns[0]?.id ?? '';
   const below = (parent: string | undefined, indent: string, isAbove: boolean): Row[] =>
     (children.get(parent) ?? []).flatMap((row) => {
@@ -76,7 +76,7 @@ export function firstFound({ rows, columns }: Content, filter: string): Row | un
   const matches = matcher(filter);
   return (
     rows.find(({ values }) => matches(String(values[columns[0]?.id ?? '']))) ??
-    rows.find(({ thing }) => thing && matches(thing.name))
+    rows.find(({ resource }) => resource && matches(resource.name))
   );
 }
 

@@ -8,8 +8,8 @@ import type { ActionId } from '../actions.ts';
 import { contextOf, topOf } from '../app/app-model.ts';
 import { perform } from '../keys.ts';
 import type { Effect } from '../page.ts';
-import { thingActions } from '../things/thing-actions.ts';
-import { pageKeys } from '../things/thing-keys.ts';
+import { resourceActions } from '../resources/resource-actions.ts';
+import { pageKeys } from '../resources/resource-keys.ts';
 
 const cases = (
   [
@@ -19,7 +19,7 @@ const cases = (
     ['tasks', 'task'],
   ] as const
 ).flatMap(([list, kind]) =>
-  (Object.keys(thingActions[kind]) as ActionId[]).map((action) => [list, action] as const),
+  (Object.keys(resourceActions[kind]) as ActionId[]).map((action) => [list, action] as const),
 );
 
 /** What an effect says of the rows, in one text. */

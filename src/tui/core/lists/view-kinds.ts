@@ -5,9 +5,9 @@ import { questionOfEvent } from '../details/story-page.ts';
 import { copies, opens } from '../keys.ts';
 import type { Keys, Page, Row } from '../page.ts';
 import type { ListRequest, PageFactories } from '../pages.ts';
+import { resourceOf } from '../resources/resource.ts';
 import { splitPage } from '../split/split-page.ts';
 import { instanceNamed, type Subject } from '../subject.ts';
-import { thingOf } from '../things/thing.ts';
 import { listPage } from './view-page.ts';
 
 interface ListKind {
@@ -76,7 +76,7 @@ export function viewPage(request: ListRequest, pages: PageFactories): Page {
   const { subjectOf, keys, command } = listKinds[kind];
   const complete = (row: ViewRow): Row => {
     const subject = subjectOf(row);
-    return { ...row, thing: subject && thingOf(subject, row.values), keys: keys?.(row, pages) ?? {} };
+    return { ...row, resource: subject && resourceOf(subject, row.values), keys: keys?.(row, pages) ?? {} };
   };
   const list = listPage(
     {

@@ -42,8 +42,8 @@ function pageOf(state: ViewState): Page {
   const cursor = cursorRow(list);
   const row = cursor && complete(cursor);
   const marked = [...marks.values()].map(complete);
-  const things = marked.flatMap(({ thing }) => thing ?? []);
-  const here = row?.thing ?? content?.thing;
+  const resources = marked.flatMap(({ resource }) => resource ?? []);
+  const here = row?.resource ?? content?.resource;
   const page: Page = {
     kind,
     crumb,
@@ -59,8 +59,8 @@ function pageOf(state: ViewState): Page {
     actions: () => (isEmpty ? lessonActions : actionsOf(spec)),
     quiet: source && [...tabling, 'fold'],
     // Marking moves the cursor on, perhaps to a row of another kind.
-    thing: things[0] && things[0].kind !== here?.kind ? things[0] : here,
-    marked: things,
+    resource: resources[0] && resources[0].kind !== here?.kind ? resources[0] : here,
+    marked: resources,
     keys: rowKeys({ ...row?.keys, ...content?.keys, ...row?.keys }, marked),
     hintWords: isEmpty ? { enter: 'use' } : spec.hintWords,
     noFilter: isEmpty ? 'nothing running yet' : spec.noFilter,
@@ -84,7 +84,7 @@ function pageOf(state: ViewState): Page {
     names: () =>
       list.rows
         .map(complete)
-        .flatMap(({ thing, name }) => thing?.name ?? name ?? [])
+        .flatMap(({ resource, name }) => resource?.name ?? name ?? [])
         .sort(),
   };
   return page;

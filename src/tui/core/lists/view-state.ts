@@ -1,6 +1,5 @@
 /** Everything that a list page knows: its rows, its filter and order, its marks, and problems with the data. */
 
-import { timedWhy } from '../../../api/lrps/row-health.ts';
 import {
   listColumns,
   type Severity,
@@ -9,6 +8,7 @@ import {
   viewColumns,
 } from '../../../api/views/view-columns.ts';
 import type { ViewKind, ViewQuery, ViewRow } from '../../../api/views/view-shapes.ts';
+import { timedWhy } from '../../../api/workloads/row-health.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { columnsFor, formatClock } from '../columns-format.ts';
 import { noFacts } from '../facts.ts';

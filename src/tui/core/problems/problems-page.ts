@@ -25,11 +25,11 @@ import { asks, copies } from '../keys.ts';
 import { reasonOf } from '../lists/view-state.ts';
 import { type Keys, type Page, type PageContext, poll, type Row, viewWant } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
+import { resourceOf } from '../resources/resource.ts';
 import { rowsPage } from '../rows-page.ts';
 import { problemText, type Subject } from '../subject.ts';
 import { localColumn } from '../table.ts';
 import type { TextLine } from '../text-line.ts';
-import { thingOf } from '../things/thing.ts';
 import { takeoverDialog } from '../volumes/volume-dialogs.ts';
 import { waitingText } from '../waiting.ts';
 
@@ -58,7 +58,7 @@ function problemRow(problem: Problem, parent: string | undefined, context: PageC
     parent,
     values: { what: short + age, cost: '' },
     severity: severity === 'error' ? 'bad' : 'warn',
-    thing: subject && thingOf(subject, code === 'cell.lost' ? { state: 'lost' } : {}),
+    resource: subject && resourceOf(subject, code === 'cell.lost' ? { state: 'lost' } : {}),
     details: () => [
       { text: withLocalTimes(problem.outage?.headline ?? text, context) },
       { text: `Next: ${withLocalTimes(hint, context)}` },
@@ -232,7 +232,7 @@ const awayPage = (id: string, refusal: string, pages: PageFactories): Page =>
           : 'row' in context.facts.answers
             ? refusal
             : waitingText(context, id),
-        thing: thingOf({ kind: 'cell', id }, row?.values),
+        resource: resourceOf({ kind: 'cell', id }, row?.values),
       };
     },
   });

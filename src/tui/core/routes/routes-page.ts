@@ -12,9 +12,9 @@ import type { ViewColumn } from '../../../api/views/view-columns.ts';
 import { asks } from '../keys.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
 import type { Page, Row } from '../page.ts';
+import { routeResource } from '../resources/resource.ts';
 import { rowsPage } from '../rows-page.ts';
 import { localColumn } from '../table.ts';
-import { routeThing } from '../things/thing.ts';
 import { addRouteDialog } from './route-dialogs.ts';
 import { routesWant } from './route-page.ts';
 import { trafficSeverity } from './traffic.ts';
@@ -78,5 +78,5 @@ export function routeRow(route: RouteView): Row {
   };
   const severity =
     problem === undefined ? (trafficSeverity(traffic) ?? (needsLook ? 'warn' : undefined)) : 'bad';
-  return { key: name, values, severity, thing: routeThing(route) };
+  return { key: name, values, severity, resource: routeResource(route) };
 }

@@ -18,9 +18,9 @@ import { copies, opens } from '../keys.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
 import { call, type Keys, type Page, poll, type Row } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
+import { scheduleResource } from '../resources/resource.ts';
 import { rowsPage } from '../rows-page.ts';
 import { localColumn } from '../table.ts';
-import { scheduleThing } from '../things/thing.ts';
 import { scheduleLines } from './schedule-lines.ts';
 
 const everyMs = 2_000;
@@ -83,7 +83,7 @@ export function scheduleRow(schedule: ScheduleView): Row {
         ? 'warn'
         : undefined,
     details: () => scheduleLines(schedule),
-    thing: scheduleThing(schedule),
+    resource: scheduleResource(schedule),
   };
 }
 
@@ -144,7 +144,7 @@ export const runsPage = (name: string, pages: PageFactories): Page =>
       columns: runColumns,
       rows: schedule.runs.map((run) => runRow(schedule.timeZone, run, pages)),
       none: 'This job has not run yet.',
-      thing: scheduleThing(schedule),
+      resource: scheduleResource(schedule),
     }),
     command: `skep schedule show ${name}`,
   });

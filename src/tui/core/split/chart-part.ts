@@ -5,13 +5,13 @@ import { chartsOfHistory } from '../metrics/metric-charts.ts';
 import { drawMetrics } from '../metrics/metrics-draw.ts';
 import { cursorOf, historyQuery } from '../metrics/metrics-page.ts';
 import { poll } from '../page.ts';
-import { chartOf, type Thing } from '../things/thing.ts';
+import { chartOf, type Resource } from '../resources/resource.ts';
 import { waitingText } from '../waiting.ts';
 import type { Part } from './part.ts';
 
 /** Undefined: no series is kept about it. */
-export function chartPart(thing: Thing, at: number | undefined): Part | undefined {
-  const subject = chartOf(thing);
+export function chartPart(resource: Resource, at: number | undefined): Part | undefined {
+  const subject = chartOf(resource);
   if (subject === undefined) return undefined;
   const query = historyQuery(subject, { minutes: 60, stepMinutes: 1 }, at);
   return {

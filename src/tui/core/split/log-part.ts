@@ -10,9 +10,9 @@ import { searchOf } from '../logs/logs-past.ts';
 import type { StoredAnswer } from '../logs/stored-part.ts';
 import { withoutFields } from '../logs/structured.ts';
 import type { DrawContext } from '../page.ts';
+import { logRequestOf, lrpsOf, type Resource } from '../resources/resource.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { widthOf } from '../screen/text.ts';
-import { logRequestOf, lrpsOf, type Thing } from '../things/thing.ts';
 import { noticeMs } from '../waiting.ts';
 import type { Part } from './part.ts';
 import { textPart } from './text-part.ts';
@@ -23,7 +23,7 @@ const tail = 50;
 const timeColumns = 10;
 
 /** Each service needs streams of its own, and the pane opens them whenever the cursor rests. */
-export const fitsPane = (thing: Thing): boolean => lrpsOf(thing).length <= 12;
+export const fitsPane = (resource: Resource): boolean => lrpsOf(resource).length <= 12;
 
 interface Which {
   /** Only instances that run this definition. */
@@ -32,9 +32,9 @@ interface Which {
   readonly at?: number | undefined;
 }
 
-export function logPart(thing: Thing, { definition, at }: Which): Part {
-  const about = logRequestOf([thing], at);
-  if (about === undefined || (at === undefined && !fitsPane(thing))) {
+export function logPart(resource: Resource, { definition, at }: Which): Part {
+  const about = logRequestOf([resource], at);
+  if (about === undefined || (at === undefined && !fitsPane(resource))) {
     const text = about ? 'Too many services for this pane. Press l to view their logs.' : 'No logs.';
     return textPart({ wants: [], lines: () => [{ text, role: 'dim' }], indent: 1, more: '' });
   }
@@ -44,7 +44,7 @@ export function logPart(thing: Thing, { definition, at }: Which): Part {
     tail,
     isBrief: true,
   };
-  const label = (source: string): string => labelOf(thing, source);
+  const label = (source: string): string => labelOf(resource, source);
   if (at === undefined)
     return {
       wants: [{ kind: 'logs', id: 'logs', request }],
@@ -80,10 +80,11 @@ function withLatestNotice(lines: readonly LogLine[], now: number): readonly LogL
 }
 
 /** What tells the sources apart: `/0` within a service, `web/0` within an application. */
-function labelOf(thing: Thing, source: string): string {
-  if (thing.kind === 'application') return source.replace(`${thing.name}_`, '');
-  if (thing.kind === 'volume' || thing.kind === 'route') return source;
-  const isMerged = 'subject' in thing && thing.subject.kind === 'lrp' && thing.values['desired'] !== 1;
+function labelOf(resource: Resource, source: string): string {
+  if (resource.kind === 'application') return source.replace(`${resource.name}_`, '');
+  if (resource.kind === 'volume' || resource.kind === 'route') return source;
+  const isMerged =
+    'subject' in resource && resource.subject.kind === 'lrp' && resource.values['desired'] !== 1;
   return isMerged ? source.slice(source.lastIndexOf('/')) : '';
 }
 

@@ -279,7 +279,7 @@ function drawSplit(state: SplitState, canvas: Canvas, context: DrawContext): voi
   list.draw(canvas.within(layout.list), listContext(now, context));
   if (layout.wall !== undefined) canvas.fill(layout.wall, context.theme.glyphs.vertical, borderOf(context));
   if (layout.bar !== undefined) {
-    const name = target?.thing?.name ?? '';
+    const name = target?.resource?.name ?? '';
     const bar = { name, views: viewsIn(now), view: viewOf(now), wall: layout.wall?.x, context };
     drawBar(canvas.within(layout.bar), bar);
   }

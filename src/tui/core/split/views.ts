@@ -5,10 +5,10 @@ import { eventsOf, gap } from '../details/lines.ts';
 import { eventsWant } from '../details/subject-feeds.ts';
 import { reasonOf } from '../lists/view-state.ts';
 import type { Row } from '../page.ts';
+import { reasonText } from '../resources/reasons.ts';
+import type { Resource, ResourceKind } from '../resources/resource.ts';
 import { type PageKind, subjectName, type Target } from '../subject.ts';
 import type { TextSpec } from '../text-page.ts';
-import { reasonText } from '../things/reasons.ts';
-import type { Thing, ThingKind } from '../things/thing.ts';
 import { cellsPart } from './cells-part.ts';
 import { chartPart } from './chart-part.ts';
 import { instancesPart } from './instances-part.ts';
@@ -24,7 +24,7 @@ import { usagePart } from './usage-part.ts';
 export type PaneView = 'logs' | 'why' | 'usage' | 'instances' | 'chart' | 'details';
 
 /** Tab goes through them in this order. */
-const thingViews: Readonly<Record<ThingKind, readonly PaneView[]>> = {
+const resourceViews: Readonly<Record<ResourceKind, readonly PaneView[]>> = {
   application: ['logs', 'why'],
   service: ['logs', 'why', 'usage', 'instances', 'chart'],
   sidecar: ['logs', 'why'],
@@ -39,9 +39,9 @@ const thingViews: Readonly<Record<ThingKind, readonly PaneView[]>> = {
 const pastViews: readonly PaneView[] = ['logs', 'why', 'chart'];
 
 /** At a past time, only the views that can show it. */
-export function viewsOf({ thing, details }: Row, at: number | undefined): readonly PaneView[] {
-  if (thing === undefined) return ['details'];
-  const own = thingViews[thing.kind];
+export function viewsOf({ resource, details }: Row, at: number | undefined): readonly PaneView[] {
+  if (resource === undefined) return ['details'];
+  const own = resourceViews[resource.kind];
   if (at !== undefined) return pastViews.filter((view) => view === 'why' || own.includes(view));
   return details ? ['details', ...own] : own;
 }
@@ -49,7 +49,7 @@ export function viewsOf({ thing, details }: Row, at: number | undefined): readon
 /** Something that has never run has no output. Then the view `why` comes first. */
 export function firstView(row: Row, at: number | undefined): PaneView {
   const [first = 'details'] = viewsOf(row, at);
-  const hasNoOutput = isWaiting(row.values) || (row.thing !== undefined && !fitsPane(row.thing));
+  const hasNoOutput = isWaiting(row.values) || (row.resource !== undefined && !fitsPane(row.resource));
   return first === 'logs' && at === undefined && hasNoOutput ? 'why' : first;
 }
 
@@ -66,7 +66,11 @@ export const clusterParts = (kind: PageKind): readonly Part[] =>
  * Beside the pane: what the pane itself does not show. For a row with a problem, that is the reasons; for others, their
  * metrics.
  */
-export function cornerParts(view: PaneView, { thing: target }: Row, at: number | undefined): readonly Part[] {
+export function cornerParts(
+  view: PaneView,
+  { resource: target }: Row,
+  at: number | undefined,
+): readonly Part[] {
   if (target === undefined) return [];
   if (at !== undefined || !('subject' in target))
     return [(view !== 'chart' && chartPart(target, at)) || latestPart()];
@@ -86,25 +90,29 @@ export function cornerParts(view: PaneView, { thing: target }: Row, at: number |
 const isWell = ({ health, state }: Target['values']): boolean =>
   health === 'ok' || ((health ?? null) === null && ['ok', 'RUNNING', 'ready'].includes(String(state)));
 
-export function partOf(view: PaneView, { thing, details }: Row, at: number | undefined): Part {
-  const own = thing && thingPart(view, thing, at);
+export function partOf(view: PaneView, { resource, details }: Row, at: number | undefined): Part {
+  const own = resource && resourcePart(view, resource, at);
   return own ?? textPart({ wants: [], lines: () => details?.() ?? [], indent: 1, more: '{' });
 }
 
-function thingPart(view: PaneView, thing: Thing, at: number | undefined): Part | undefined {
+function resourcePart(view: PaneView, resource: Resource, at: number | undefined): Part | undefined {
   switch (view) {
     case 'logs':
-      return logPart(thing, { at });
+      return logPart(resource, { at });
     case 'why': {
-      const isAway = at === undefined && 'subject' in thing && isLost(thing);
-      return textPart({ ...(isAway ? lostCellText(thing) : reasonText(thing, at)), indent: 1, more: 'W' });
+      const isAway = at === undefined && 'subject' in resource && isLost(resource);
+      return textPart({
+        ...(isAway ? lostCellText(resource) : reasonText(resource, at)),
+        indent: 1,
+        more: 'W',
+      });
     }
     case 'chart':
-      return chartPart(thing, at);
+      return chartPart(resource, at);
     case 'usage':
-      return 'subject' in thing ? usagePart(thing) : undefined;
+      return 'subject' in resource ? usagePart(resource) : undefined;
     case 'instances':
-      return 'subject' in thing ? instancesPart(thing) : undefined;
+      return 'subject' in resource ? instancesPart(resource) : undefined;
     case 'details':
       return undefined;
   }

@@ -1,9 +1,9 @@
 /** One definition of an LRP: what it changed, and everything that it says. */
 
-import { shownEnv } from '../../../api/lrps/hidden-values.ts';
 import { personOf } from '../../../api/status/event-text.ts';
 import { differencesOf, differenceText } from '../../../api/updates/definition-diff.ts';
 import type { DefinitionView } from '../../../api/updates/rollout-routes.ts';
+import { shownEnv } from '../../../api/workloads/hidden-values.ts';
 import type { Yaml } from '../../../client/core/edit-text.ts';
 import { definedBy } from '../../../model/definition.ts';
 import { gap, heading, timeText } from '../details/lines.ts';

@@ -2,9 +2,9 @@
 
 import { factsUnder } from '../facts.ts';
 import type { Page, PageContext } from '../page.ts';
+import { resourceOf } from '../resources/resource.ts';
 import { logPart } from '../split/log-part.ts';
 import type { Shared } from '../split/with-part.ts';
-import { thingOf } from '../things/thing.ts';
 
 /** A page with fewer rows shows only the text. */
 const fromRows = 27;
@@ -21,7 +21,7 @@ export function outputBelow(
   const { columns, rows } = context.size;
   if (definition === undefined || rows < fromRows) return undefined;
   const y = Math.min(text.lines(context).length + 1, Math.floor(rows * textShare));
-  const log = logPart(thingOf({ kind: 'lrp', guid }), { definition });
+  const log = logPart(resourceOf({ kind: 'lrp', guid }), { definition });
   // Each definition has its own id, so that late lines of another one are not taken for its own.
   const scope = `output ${definition} `;
   return {

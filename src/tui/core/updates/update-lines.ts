@@ -1,11 +1,11 @@
 /** The text on the page of an update: how far it is, what it changes, and each instance, old and new side by side. */
 
-import { waitsToStart } from '../../../api/lrps/row-health.ts';
 import { personOf } from '../../../api/status/event-text.ts';
 import { differencesOf } from '../../../api/updates/definition-diff.ts';
 import type { RolloutView } from '../../../api/updates/rollout-routes.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
+import { waitsToStart } from '../../../api/workloads/row-health.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { formatClock, formatValue } from '../columns-format.ts';
 import { gap, problemLines } from '../details/lines.ts';

@@ -5,10 +5,10 @@ import type { Facts } from '../facts.ts';
 import { inform } from '../keys.ts';
 import { call, type Effect, type Page, type PageContext } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
+import { resourceOf } from '../resources/resource.ts';
 import { withPart } from '../split/with-part.ts';
 import type { Subject } from '../subject.ts';
 import { textPage } from '../text-page.ts';
-import { thingOf } from '../things/thing.ts';
 import { outputBelow } from './output-below.ts';
 import { updatesOf } from './running.ts';
 import { isUpdateInProgress, type UpdateFacts, updateFacts, updateWants } from './update-facts.ts';
@@ -25,7 +25,7 @@ export function updatePage(guid: string, pages: PageFactories): Page {
     };
   const text = textPage({
     kind: 'update',
-    thing: () => thingOf(subject),
+    resource: () => resourceOf(subject),
     crumb: `update(${guid})`,
     title: 'updates',
     names: [guid],

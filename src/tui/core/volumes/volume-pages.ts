@@ -14,10 +14,10 @@ import { asks, copies, opens, prompts } from '../keys.ts';
 import type { RowsContext } from '../lists/list-spec.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
 import { call, type Keys, type Page, type PageContext, poll, type Row } from '../page.ts';
+import { volumeResource } from '../resources/resource.ts';
 import { rowsPage } from '../rows-page.ts';
 import { problemText } from '../subject.ts';
 import { localColumn } from '../table.ts';
-import { volumeThing } from '../things/thing.ts';
 import { filesPage } from './files-page.ts';
 import { removeDialog, standbyOffDialog } from './remove-dialogs.ts';
 import { restoreDialog } from './volume-dialogs.ts';
@@ -61,7 +61,7 @@ export function volumeRow(volume: VolumeView, context: PageContext): Row {
     values: { ...cells, name: text, why: withLocalTimes(why, context) },
     severity: isBad ? 'bad' : warning ? 'warn' : undefined,
     details: () => volumeDetails(volume, context),
-    thing: volumeThing(volume),
+    resource: volumeResource(volume),
     order: {
       SIZE: volume.bytes,
       FREE: volume.freeBytes,
@@ -172,7 +172,7 @@ export function volumePage({ domain, name }: VolumeId): Page {
           ...backups.map((backup) => backupRow(volume, backup)),
         ],
         none: '',
-        thing: volumeThing(volume),
+        resource: volumeResource(volume),
         keys: { enter: `already viewing ${text}` },
       };
     },

@@ -1,0 +1,147 @@
+/** Passes a tar between a client and a cell: the export and the import of a volume. */
+
+import { authorize, authorizeLimited, type Caller, may } from '../../../api/access.ts';
+import { packFrame } from '../../../api/cells/stream-frames.ts';
+import { validate } from '../../../api/validation.ts';
+import { dataOf, silenceMaxMs } from '../../../api/volumes/backup-asks.ts';
+import { exportQuerySchema, importQuerySchema } from '../../../api/volumes/backup-routes.ts';
+import { withoutJob } from '../../../api/volumes/volume-jobs.ts';
+import { errorBodyOf, SkepError } from '../../../base/core/errors.ts';
+import { randomName } from '../../../base/core/rng.ts';
+import { incoming } from '../../../base/incoming.ts';
+import type { Socket } from '../../../base/socket.ts';
+import type { CellId } from '../../../model/ids.ts';
+import { backupDefaults } from '../../../model/volume-backup.ts';
+import { volumeText } from '../../../model/volume-use.ts';
+import { connectSockets } from '../../connect-sockets.ts';
+import { type ApiContext, currentState } from '../../context.ts';
+import { existingVolume } from '../../volumes/lookup.ts';
+import { refuseOutsideWriters } from '../../volumes/outside-writers.ts';
+import { refuseHostImport } from '../../volumes/replaced-binds.ts';
+import { putEvent, write } from '../../write.ts';
+import { homeWithData, openAsk } from './repository.ts';
+import {
+  beginNewData,
+  receivingCell,
+  refuseApart,
+  refuseLimits,
+  refuseUnlessNew,
+  setOf,
+  volumeOrNew,
+} from './restore-job.ts';
+
+/** The client gets the reason of a failure, so the result never throws. */
+export function serving(serve: (client: Socket, signal: AbortSignal) => Promise<void>) {
+  return async (client: Socket): Promise<void> => {
+    const gone = new AbortController();
+    void client.closed.then(() => gone.abort(new SkepError('Cancelled', 'the client disconnected')));
+    try {
+      await serve(client, gone.signal);
+    } catch (error) {
+      const { code, message, hint } = errorBodyOf(error);
+      await client
+        .send(packFrame('control', Buffer.from(JSON.stringify({ kind: 'error', code, message, hint }))))
+        .catch(() => undefined);
+    } finally {
+      client.close(1000, 'the stream has ended');
+    }
+  };
+}
+
+/** Throws what can be refused before the WebSocket is open. The result serves it. */
+export async function prepareExport(
+  context: ApiContext,
+  asked: unknown,
+  caller: Caller,
+  signal: AbortSignal,
+) {
+  // A volume holds what a console would show.
+  authorize(caller, 'console');
+  const query = validate(exportQuerySchema, asked, 'query');
+  const call = { actor: caller.actor, requestId: caller.requestId, signal };
+  await currentState(context, signal);
+
+  const found = existingVolume(context.replica.state, query);
+  const home = homeWithData(context.replica.state, found);
+  refuseOutsideWriters(context.replica.state, found);
+
+  // No byte leaves before the event log says who asked.
+  const line = putEvent(context, call, {
+    type: 'volume.exported',
+    subject: volumeText(found),
+    message: 'requested a full export',
+  });
+  await write(context, call, [], () => ({ puts: [line], result: undefined }));
+
+  const { id, data, domain, name, epoch, backup } = found;
+  const pauseLimitMs = query.pauseLimitMs ?? backup?.pauseLimitMs ?? backupDefaults.pauseLimitMs;
+  const ask = { action: 'export', volume: { id, data, domain, name, epoch }, pauseLimitMs } as const;
+  return serving(async (client, gone) =>
+    connectSockets(client, await openAsk(context, home, ask, gone), context.log),
+  );
+}
+
+/** Throws what can be refused before the WebSocket is open. The result serves it. */
+export async function prepareImport(
+  context: ApiContext,
+  asked: unknown,
+  caller: Caller,
+  opening: AbortSignal,
+) {
+  authorizeLimited(caller, 'change');
+  const query = validate(importQuerySchema, asked, 'query');
+  const { actor, requestId } = caller;
+  const { ifNew, hostPath } = query;
+  if (hostPath !== undefined && !may(caller, 'admin'))
+    throw new SkepError('Unauthorized', 'importing a host directory requires the admin role');
+
+  await currentState(context, opening);
+  const volume = volumeOrNew(context, query);
+  if (ifNew) refuseUnlessNew(volume);
+  // This throws while the volume is busy.
+  withoutJob(volume);
+  refuseLimits(context.replica.state, volume);
+  const to = receivingCell(context.replica.state, volume, query.cell as CellId | undefined);
+  refuseApart(context.replica.state, volume, to);
+  if (hostPath !== undefined) refuseHostImport(context.replica.state, to, hostPath);
+
+  const set = randomName(context.rng);
+  return serving(async (client, signal) => {
+    await upload(
+      context,
+      client,
+      to,
+      await openAsk(context, to, { action: 'import', set: setOf(volume, set), hostPath }, signal),
+    );
+
+    const job = {
+      kind: 'import',
+      id: randomName(context.rng),
+      by: actor,
+      since: context.clock.now(),
+      to,
+      set,
+      ifNew,
+      allowMissing: query.allowMissing,
+    } as const;
+    await beginNewData(context, { actor, requestId, signal }, [{ seen: volume, job }]);
+    await client.send(packFrame('stdout', Buffer.from(JSON.stringify({ jobId: job.id }))));
+    await client.send(packFrame('control', Buffer.from(JSON.stringify({ kind: 'exit' }))));
+  });
+}
+
+/** Resolves when the cell says that it has the whole archive. */
+async function upload({ clock }: ApiContext, client: Socket, cellId: CellId, cell: Socket): Promise<void> {
+  void (async () => {
+    // When the cell has left, its last frame says why. The client is still read, or it could not close.
+    for await (const message of client.messages) await cell.send(message).catch(() => undefined);
+  })().catch(() => undefined);
+  const peer = `host ${cellId}`;
+  const tell = (text: string): void =>
+    void client.send(packFrame('stderr', Buffer.from(text))).catch(() => undefined);
+  try {
+    for await (const _none of dataOf(incoming(cell, peer, clock, silenceMaxMs), tell)) continue;
+  } finally {
+    cell.close(1000, 'the stream has ended');
+  }
+}

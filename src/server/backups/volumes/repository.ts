@@ -1,0 +1,176 @@
+/** How a server reaches the repository of a volume: with the keys from the vault, and through a cell. */
+
+import { json } from 'node:stream/consumers';
+import type { z } from 'zod';
+import { damageError, describesDamage } from '../../../api/backups/damage.ts';
+import {
+  type BackupAsk,
+  dataOf,
+  type Listing,
+  listingSchema,
+  silenceMaxMs,
+} from '../../../api/volumes/backup-asks.ts';
+import { withDeadline } from '../../../base/clock.ts';
+import { messageOf, SkepError } from '../../../base/core/errors.ts';
+import { incoming } from '../../../base/incoming.ts';
+import type { Socket } from '../../../base/socket.ts';
+import { type TargetLogin, volumePath } from '../../../model/backup-manifest.ts';
+import { parseTarget } from '../../../model/backup-target.ts';
+import { capabilities, cellKnows } from '../../../model/capabilities.ts';
+import type { DesiredLrp } from '../../../model/desired-lrp.ts';
+import type { CellId, ProcessGuid } from '../../../model/ids.ts';
+import { withSidecarName } from '../../../model/sidecar-use.ts';
+import type { Volume } from '../../../model/volume.ts';
+import type { VolumeBackup } from '../../../model/volume-backup.ts';
+import { type Repository, repositorySchema, type Writer } from '../../../model/volume-backup.ts';
+import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
+import { backupKeysKey } from '../../../store/core/keys.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { containersMounting, usersOf, volumeOf } from '../../../store/core/volumes.ts';
+import type { ApiContext, Call } from '../../context.ts';
+import { openSealed } from '../../records/sealed.ts';
+import { repositoryIn, storedTarget } from '../target.ts';
+
+/** `backup`: the repository of the volume. `restore`: another one, for the time of a restore from it. */
+export async function storedRepository(
+  context: ApiContext,
+  kind: 'backup' | 'restore',
+  volume: VolumeId,
+  signal: AbortSignal,
+): Promise<Repository> {
+  const known = kind === 'backup' ? volumeOf(context.replica.state, volume) : undefined;
+  if (known?.backup?.ofCluster !== undefined)
+    return repositoryIn(await storedTarget(context, signal), volumePath(known.id));
+  const text = await openSealed(context, backupKeysKey(kind, volume), signal);
+  if (text !== undefined) return repositorySchema.parse(JSON.parse(text));
+  throw new SkepError('Unavailable', `server ${context.server} cannot decrypt the backup password`, {
+    hint: `run 'skep doctor' for details, or set the password again: skep volume backup-config ${volumeText(volume)} --to TARGET --password-stdin`,
+  });
+}
+
+export async function openAsk(
+  { dispatcher }: ApiContext,
+  cellId: CellId,
+  backup: BackupAsk,
+  signal: AbortSignal,
+): Promise<Socket> {
+  const socket = await dispatcher.openStream(
+    cellId,
+    { kind: 'volume', ask: { action: 'backup', backup } },
+    { signal },
+  );
+  const stop = (): void => socket.close(1000, 'the request was cancelled');
+  if (signal.aborted) stop();
+  signal.addEventListener('abort', stop, { once: true });
+  void socket.closed.then(() => signal.removeEventListener('abort', stop));
+  return socket;
+}
+
+export interface Asker {
+  readonly context: ApiContext;
+  readonly signal: AbortSignal;
+  progress?(text: string): void;
+}
+
+/** It waits as long as the cell says that it works. The cell has the deadlines of the work itself. */
+export async function askAboutBackups<T>(
+  asker: Asker,
+  cellId: CellId,
+  ask: BackupAsk,
+  answer: z.ZodType<T>,
+): Promise<T> {
+  const { context, signal } = asker;
+  const socket = await openAsk(context, cellId, ask, signal);
+  try {
+    const from = incoming(socket, `host ${cellId}`, context.clock, silenceMaxMs);
+    return answer.parse(await json(dataOf(from, (text) => asker.progress?.(`${cellId} ${text}`))));
+  } catch (error) {
+    signal.throwIfAborted();
+    const isOlderHost = !cellKnows(context.replica.state.cells.get(cellId)?.value, capabilities.backupChecks);
+    throw isOlderHost && describesDamage(messageOf(error)) ? damageError(messageOf(error)) : error;
+  } finally {
+    socket.close(1000, 'the stream has ended');
+  }
+}
+
+const listDeadlineMs = 60_000;
+
+export function listing(
+  context: ApiContext,
+  cellId: CellId,
+  repository: Repository,
+  call: Call,
+): Promise<Listing> {
+  const late = () =>
+    new SkepError('Timeout', `${repository.target} did not respond within ${listDeadlineMs / 1_000} s`);
+  return withDeadline(context.clock, listDeadlineMs, call.signal, late, (signal) =>
+    askAboutBackups({ context, signal }, cellId, { action: 'listBackups', repository }, listingSchema),
+  );
+}
+
+export function refuseWrongKeys({
+  target,
+  keys,
+}: {
+  readonly target: string;
+  readonly keys: TargetLogin;
+}): void {
+  const kind = parseTarget(target)?.kind;
+  const refusal = (field: string, message: string) => new SkepError('InvalidRequest', message, { field });
+  if (kind === 's3' && keys.s3 === undefined) throw refusal('s3', 'an S3 target requires an access key');
+  if (kind === 'sftp' && keys.ssh === undefined)
+    throw refusal('ssh', 'an SFTP target requires an SSH key and a host key');
+  if (kind !== 's3' && keys.s3 !== undefined) throw refusal('s3', `${target} does not use an access key`);
+  if (kind !== 'sftp' && keys.ssh !== undefined) throw refusal('ssh', `${target} does not use an SSH key`);
+}
+
+/**
+ * The containers that may write to the volume. A sidecar is called `LRP:SIDECAR`.
+ * @param running these count in place of the definitions that their LRPs should run
+ */
+export function writersOf(
+  state: ClusterState,
+  volume: VolumeId,
+  running: readonly DesiredLrp[] = [],
+): Writer[] {
+  return usersOf(state, volume).flatMap(({ kind, guid, readOnly }) => {
+    if (kind !== 'lrp' || readOnly) return [];
+    const lrp =
+      running.find((service) => service.guid === guid) ?? state.desired.get(guid as ProcessGuid)?.value;
+    if (lrp === undefined) return [];
+
+    const own = containersMounting(lrp, volume).filter((container) => !container.readOnly);
+    // During an update, only the other definition may write to it.
+    return (own.length > 0 ? own : [{ sidecar: undefined, image: lrp.image }]).map(({ sidecar, image }) => ({
+      guid: withSidecarName(guid, sidecar),
+      definition: lrp.generation,
+      image,
+    }));
+  });
+}
+
+export function refuseDriver(volume: Volume | undefined): void {
+  if (volume?.driver === undefined) return;
+  const message = `volume ${volumeText(volume)} uses a driver, so its data is stored externally`;
+  throw new SkepError('InvalidRequest', message, {
+    hint: 'back up and restore this volume directly on the storage server',
+  });
+}
+
+/** Throws unless the data can be read now. */
+export function homeWithData(state: ClusterState, volume: Volume): CellId {
+  refuseDriver(volume);
+  const { home } = volume;
+  if (home === undefined || volume.isNew === true)
+    throw new SkepError('InvalidStateTransition', `volume ${volumeText(volume)} has no data yet`);
+  if (state.cells.has(home)) return home;
+  throw new SkepError('Unavailable', `volume ${volumeText(volume)} is on ${home}, which is down`);
+}
+
+export function settingsOf(volume: Volume): VolumeBackup {
+  if (volume.backup !== undefined) return volume.backup;
+  const text = volumeText(volume);
+  throw new SkepError('ResourceNotFound', `volume ${text} has no backup target`, {
+    hint: `set a backup target: skep volume backup-config ${text} --to TARGET`,
+  });
+}

@@ -1,0 +1,84 @@
+/**
+ * Events for the reports of cells. The event log holds 10,000 lines, so the start of 250,000 instances must not
+ * push out everything else. If there are too many lines of one kind, one line gives the number of the others.
+ */
+import type { Clock, Timer } from '../base/clock.ts';
+import { messageOf } from '../base/core/errors.ts';
+import { type Rng, randomName } from '../base/core/rng.ts';
+import type { Log } from '../base/log.ts';
+import type { ClusterEvent, EventType } from '../model/event.ts';
+import type { CellId } from '../model/ids.ts';
+import type { Put } from '../store/bbs.ts';
+import { encode } from '../store/core/codec.ts';
+import { eventKey } from '../store/core/keys.ts';
+import type { CommitQueue } from './cell-commits.ts';
+
+/** How many lines of one kind are written within `windowMs`. */
+const linesMax = 500;
+const windowMs = 5_000;
+
+export type CellLine = Pick<ClusterEvent, 'type' | 'subject' | 'message' | 'cause' | 'requestId'>;
+
+export interface CellEvents {
+  /** The line as part of the write that it describes. Empty when the line is only counted. */
+  puts(cellId: CellId, line: CellLine): Put[];
+  /** Drops the counts that were not written yet. */
+  close(): void;
+}
+
+export interface CellEventsOptions {
+  readonly commits: CommitQueue;
+  readonly clock: Clock;
+  readonly rng: Rng;
+  readonly log: Log;
+  /** The name of this server, which is the subject of the summary lines. */
+  readonly server: string;
+}
+
+/** The lines of one kind within the window. */
+interface Tally {
+  own: number;
+  more: number;
+  readonly cells: Set<CellId>;
+}
+
+export function createCellEvents({ commits, clock, rng, log, server }: CellEventsOptions): CellEvents {
+  let tallies = new Map<EventType, Tally>();
+  let timer: Timer | undefined;
+
+  function put(event: ClusterEvent): Put {
+    return { key: eventKey(event.at, randomName(rng)), value: encode('event', event) };
+  }
+
+  async function sumUp(): Promise<void> {
+    timer = undefined;
+    const ended = tallies;
+    tallies = new Map();
+    for (const [type, { more, cells }] of ended) {
+      if (more === 0) continue;
+      const message = `${more} more events omitted from ${cells.size} hosts within ${windowMs / 1_000} s`;
+      const summary = put({ v: 1, at: clock.now(), type, subject: server, message });
+      try {
+        await commits.commit({ compare: [], puts: [summary] });
+      } catch (error) {
+        log.warn('journal.summary_lost', { type, message, reason: messageOf(error) });
+      }
+    }
+  }
+
+  return {
+    puts(cellId, line) {
+      timer ??= clock.after(windowMs, () => void sumUp());
+      const tally = tallies.get(line.type) ?? { own: 0, more: 0, cells: new Set<CellId>() };
+      tallies.set(line.type, tally);
+      if (tally.own < linesMax) {
+        tally.own += 1;
+        return [put({ v: 1, at: clock.now(), cellId, ...line })];
+      }
+      tally.more += 1;
+      tally.cells.add(cellId);
+      return [];
+    },
+    close: () => timer?.cancel(),
+  };
+}

@@ -1,0 +1,42 @@
+/** A reboot or a removal keeps its host drained. If its command has ended early, only this tells of it. */
+
+import { type FoundProblem, problem } from '../../api/status/problem.ts';
+import { advice } from '../../base/core/advice.ts';
+import type { Drain } from '../../model/cell-spec.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+export function upkeepProblems({ cellSpecs, cells }: ClusterState): FoundProblem[] {
+  return [...cellSpecs.values()].flatMap(({ value: { cellId, drain } }) =>
+    drain?.upkeep === undefined
+      ? []
+      : problem('host.upkeep', {
+          subject: cellId,
+          since: drain.at,
+          ...wordsOf(cellId, drain, cells.has(cellId)),
+        }),
+  );
+}
+
+function wordsOf(host: string, { upkeep, by }: Drain, isPresent: boolean) {
+  if (upkeep?.kind === 'reboot' && !isPresent) {
+    const text = `${host} has not finished rebooting`;
+    return {
+      short: `${host} is rebooting`,
+      text,
+      hint: "if the reboot takes too long, check the host's system console",
+    };
+  }
+  const [noun, verb] = upkeep?.kind === 'reboot' ? ['reboot', 'reboot'] : ['removal', 'rm'];
+  return {
+    short: `${host} is drained for ${noun}`,
+    text: `${by} drained ${host} for ${noun}`,
+    ...advice(
+      {
+        text: 'if the command was interrupted, resume the reboot',
+        command: ['host', verb, host],
+        ...(verb === 'rm' && { loses: 'that host' }),
+      },
+      { text: 'cancel the drain', command: ['host', 'undrain', host] },
+    ),
+  };
+}

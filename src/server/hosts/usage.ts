@@ -1,0 +1,133 @@
+/** Asks cells what their containers have used in the last minutes. */
+
+import { type StatsSample } from '../../api/cells/stats-shapes.ts';
+import {
+  byWeight,
+  type KeptUsage,
+  type UsageQuery,
+  type UsageRow,
+  usageEveryMs,
+  usageRowsMax,
+} from '../../api/cells/usage-shapes.ts';
+import { viewQuerySchema } from '../../api/views/view-shapes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import { recordsOf } from '../../store/core/lookups.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { askCells } from '../ask-cell.ts';
+import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { noSuchCell, noSuchInstance, noSuchLrp, noSuchTask } from '../lookup.ts';
+import { rowsOf } from '../views/handlers.ts';
+
+/** By cell: which of its containers. Undefined: the heaviest. */
+type Wanted = ReadonlyMap<CellId, string[] | undefined>;
+
+const getUsage: Handler<'getUsage'> = async (context, { query }, call) => {
+  const state = await currentState(context, call.signal);
+  const wanted = await wantedBy(context, state, query, call);
+  const questions = [...wanted].map(([cellId, of]) => ({ cellId, params: of === undefined ? {} : { of } }));
+  const { answers, silent } = await askCells(context, 'usage', questions, call.signal);
+  const rows = answers.flatMap(({ cellId: cell, answer, at: answeredAt }): UsageRow[] => {
+    const { everyMs, ageMs, kept } = 'kept' in answer ? answer : keptOf(answer, wanted.get(cell));
+    return kept.map((usage) => ({ ...usage, cell, at: answeredAt - ageMs, everyMs }));
+  });
+  const problems = silent.map(({ cellId, why }) => ({ cell: cellId, reason: why }));
+  return { rows: rows.sort(byWeight).slice(0, usageRowsMax), problems };
+};
+
+const megabytes = (bytes: number): number => Math.round((10 * bytes) / 2 ** 20) / 10;
+
+/** What a cell measures now, as if it were kept. */
+function keptOf({ containers }: StatsSample, of: readonly string[] | undefined): KeptUsage {
+  const kept = containers
+    .filter(({ instanceGuid }) => of === undefined || of.includes(instanceGuid))
+    .map(({ name, instanceGuid, cpuPercent, memoryBytes, memoryLimitBytes }) => ({
+      name,
+      instanceGuid,
+      cpuPercent: [Math.round(10 * cpuPercent) / 10],
+      memoryMb: [megabytes(memoryBytes)],
+      ...(memoryLimitBytes === undefined ? {} : { memoryLimitMb: Math.round(memoryLimitBytes / 2 ** 20) }),
+    }));
+  return { everyMs: usageEveryMs, ageMs: 0, kept };
+}
+
+/** Throws `ResourceNotFound` for an unknown name, and `InvalidRequest` unless exactly one thing is asked for. */
+async function wantedBy(
+  context: ApiContext,
+  state: ClusterState,
+  { guid, index, task, cell }: UsageQuery,
+  call: Call,
+): Promise<Wanted> {
+  const refuse = (message: string, field: string): never => {
+    const hint = 'for example: guid=web, guid=web&index=0, task=backup or cell=host-a';
+    throw new SkepError('InvalidRequest', message, { field, hint });
+  };
+  const asked = [guid, task, cell].filter((name) => name !== undefined).length;
+  if (asked !== 1) refuse('exactly one of guid, task or cell is required', 'guid');
+  if (index !== undefined && guid === undefined) refuse('index requires guid', 'index');
+  if (guid !== undefined) return await ofLrp(context, state, guid as ProcessGuid, index, call);
+  return task === undefined ? ofCell(state, cell as CellId) : ofTask(state, task as TaskGuid);
+}
+
+function ofCell(state: ClusterState, cell: CellId): Wanted {
+  if (!state.cells.has(cell)) throw noSuchCell(state, cell);
+  return new Map([[cell, undefined]]);
+}
+
+function ofTask(state: ClusterState, guid: TaskGuid): Wanted {
+  const task = state.tasks.get(guid)?.value;
+  if (task === undefined) throw noSuchTask(state, guid);
+  const { cellId, attempt } = task;
+  return cellId === undefined || attempt === undefined ? new Map() : new Map([[cellId, [attempt]]]);
+}
+
+async function ofLrp(
+  context: ApiContext,
+  state: ClusterState,
+  guid: ProcessGuid,
+  index: number | undefined,
+  call: Call,
+): Promise<Wanted> {
+  const held = state.actual.get(guid);
+  if (held === undefined && !state.desired.has(guid)) throw noSuchLrp(state, guid);
+  if (index !== undefined && held?.get(index) === undefined) throw noSuchInstance(state, guid, index);
+  if (index === undefined && held !== undefined && held.size > usageRowsMax) {
+    return await heaviestOf(context, guid, call);
+  }
+  const wanted = new Map<CellId, string[]>();
+  for (const slots of index === undefined ? (held?.values() ?? []) : [held?.get(index)]) {
+    for (const { cellId, instanceGuid, state } of recordsOf(slots)) {
+      if (state === 'RUNNING') add(wanted, cellId, instanceGuid);
+    }
+  }
+  return wanted;
+}
+
+/** The instances of a large LRP that need the most CPU, by what their cells have reported. */
+async function heaviestOf(context: ApiContext, guid: ProcessGuid, call: Call): Promise<Wanted> {
+  const query = viewQuerySchema.parse({
+    kind: 'instances',
+    scope: { guid },
+    sort: { column: 'cpu', descending: true },
+    window: { start: 0, count: usageRowsMax },
+  });
+  const wanted = new Map<CellId, string[]>();
+  for (const { values } of (await rowsOf(context, query, call)).rows) {
+    const { cell, instanceGuid } = values;
+    if (values['ready'] !== null) add(wanted, cell as CellId, instanceGuid as string);
+  }
+  return wanted;
+}
+
+function add(
+  wanted: Map<CellId, string[]>,
+  cellId: CellId | undefined,
+  instanceGuid: string | undefined,
+): void {
+  if (cellId === undefined || instanceGuid === undefined) return;
+  const guids = wanted.get(cellId);
+  if (guids === undefined) wanted.set(cellId, [instanceGuid]);
+  else guids.push(instanceGuid);
+}
+
+export const usageHandlers = { getUsage };

@@ -1,0 +1,19 @@
+/** What the leader does for each kind of job on a volume. */
+
+import { backupJob } from './backups/volumes/backup-job.ts';
+import { importJob } from './backups/volumes/restore-job.ts';
+import { restoreKind } from './recovery/app-restore/job.ts';
+import type { JobKinds } from './volumes/jobs.ts';
+import { moveKind } from './volumes/move.ts';
+import { standbyKind } from './volumes/standby.ts';
+import { switchKind, undoKind } from './volumes/undo.ts';
+
+export const jobKinds: JobKinds = {
+  copy: standbyKind,
+  move: moveKind,
+  backup: backupJob,
+  restore: restoreKind,
+  import: importJob,
+  undo: undoKind,
+  switch: switchKind,
+};

@@ -1,0 +1,240 @@
+/** Checks the mounts of an LRP or a task, and the volumes that somebody asks for. All of it is pure. */
+
+import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { boundDirectory } from '../../model/host-mounts.ts';
+import type { Mount } from '../../model/mount.ts';
+import { newVolume, type Volume } from '../../model/volume.ts';
+import { type Mounting, type VolumeId, volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { usersOf, volumeOf } from '../../store/core/volumes.ts';
+import type { Unique } from '../write.ts';
+import type { Workload } from './fencing.ts';
+import { whyUnfenceable } from './fencing.ts';
+
+/** The name of a cell, with a dot before it, must still fit behind the name. */
+const eachNameMax = 126;
+
+const refusal = (message: string, hint: string): SkepError =>
+  new SkepError('InvalidRequest', message, { field: 'mounts', hint });
+
+/**
+ * Throws when a container could not get a mount. An empty list becomes none. With `everyCell`, each cell gets a volume of
+ * its own unless the volume has a driver.
+ *
+ * @param made volumes that the same transaction creates
+ */
+export function admitMounts<T extends Mounting>(
+  state: ClusterState,
+  work: T,
+  made: readonly Volume[] = [],
+): T {
+  const { domain, everyCell, sidecars } = work;
+  const admitted = sidecars?.map((sidecar) => {
+    const { mounts: _asked, ...rest } = sidecar;
+    const { mounts } = admitOwnMounts(state, { ...sidecar, domain, everyCell }, made);
+    return { ...rest, ...(mounts && { mounts }) };
+  });
+  return admitOwnMounts(state, admitted ? { ...work, sidecars: admitted } : work, made);
+}
+
+/** Checks the mounts of one container. */
+function admitOwnMounts<T extends Mounting>(state: ClusterState, work: T, made: readonly Volume[]): T {
+  if (work.mounts === undefined) return work;
+  const { mounts, ...rest } = work;
+  if (mounts.length === 0) return rest as T;
+
+  refuseOlderHosts(state, capabilities.volumes);
+  return { ...work, mounts: mounts.map((mount) => admitMount(state, work, mount, made)) };
+}
+
+/** Checks one mount, and marks it if each instance gets a volume of its own. */
+function admitMount(state: ClusterState, work: Mounting, mount: Mount, made: readonly Volume[]): Mount {
+  if (mount.kind === 'host') return mount;
+  const id = { domain: work.domain, name: mount.volume };
+  const volume = made.find(({ name }) => name === id.name) ?? volumeOf(state, id);
+
+  if (volume?.driver !== undefined) {
+    if (mount.each === true) throw notForEach(id, 'uses a driver');
+    if (mount.readOnly !== true) refuseOtherWriter(state, volume);
+    return mount;
+  }
+
+  const isForEach = mount.each === true || work.everyCell === true;
+  if (!isForEach) return mount;
+  if (mount.each !== true && volume?.home !== undefined)
+    throw notForEach(id, `already exists on ${volume.home}`);
+  if (id.name.length <= eachNameMax) return { ...mount, each: true };
+  throw refusal(
+    `the per-instance volume name is too long (${id.name.length} characters)`,
+    `use at most ${eachNameMax} characters`,
+  );
+}
+
+const notForEach = (id: VolumeId, why: string): SkepError =>
+  refusal(
+    `volume ${volumeText(id)} ${why}, so its name cannot be used for per-instance volumes`,
+    'choose another volume name',
+  );
+
+/**
+ * Names the storage behind a driver, so that two volumes with the same files get the same text. Undefined: only the
+ * name of the volume decides that.
+ */
+function deviceOf({ driver }: Volume): string | undefined {
+  if (driver === undefined) return undefined;
+  const { type, o = '', device } = driver.options;
+  if (driver.name !== 'local') {
+    const options = Object.entries(driver.options).sort(([a], [b]) => (a < b ? -1 : 1));
+    return options.length === 0 ? undefined : JSON.stringify([driver.name, options]);
+  }
+  if (device === undefined || type === 'tmpfs') return undefined;
+
+  const address = /(?:^|,)addr=([^,]+)/.exec(o)?.[1] ?? '';
+  // `device=nas:/shop` and `o=addr=nas,device=:/shop` are the same.
+  const [, host, path = ''] = /^(?:([^/]*):)?(.*)$/s.exec(device) ?? [];
+  return `${(host || (path.startsWith('//') ? '' : address)).toLowerCase()}:${path.replace(/\/+$/, '')}`;
+}
+
+/**
+ * The storage that the work writes to, for `write`. Two servers must not give it to two applications at the same
+ * moment.
+ */
+export const storageUniques = (state: ClusterState, work: Mounting): Unique[] =>
+  volumeMounts(work).flatMap(({ volume: name, readOnly }) => {
+    const volume = readOnly === true ? undefined : volumeOf(state, { domain: work.domain, name });
+    const device = volume && deviceOf(volume);
+    return device === undefined ? [] : { unique: device };
+  });
+
+/** Throws when another application writes to the same storage. */
+function refuseOtherWriter(state: ClusterState, volume: Volume): void {
+  const device = deviceOf(volume);
+  for (const { value: other } of device === undefined ? [] : state.volumes.all.values()) {
+    if (other.domain === volume.domain || deviceOf(other) !== device) continue;
+    const writer = usersOf(state, other).find(({ readOnly }) => !readOnly);
+    if (writer === undefined) continue;
+    throw new SkepError(
+      'ResourceConflict',
+      `volume ${volumeText(volume)} uses the same storage as ${volumeText(other)}, which ${writer.guid} in application ${other.domain} writes to`,
+      {
+        field: 'mounts',
+        hint: 'only one application may write to a volume: mount it read-only, or use another directory',
+      },
+    );
+  }
+}
+
+export function admitTaskMounts<T extends Omit<Workload, 'guid'>>(state: ClusterState, task: T): T {
+  const guarded = volumesOf(task).find((use) => volumeOf(state, use)?.failover);
+  const reason = guarded && whyUnfenceable(state, { ...task, guid: 'the task' });
+  if (guarded && reason) {
+    const name = volumeText(guarded);
+    throw refusal(
+      `volume ${name} uses automatic failover, but ${reason}`,
+      `change the task, or disable failover: skep volume failover ${name} off`,
+    );
+  }
+
+  const own = volumeMounts(task).find(({ each }) => each === true);
+  if (own === undefined) return admitMounts(state, task);
+  throw refusal('tasks cannot use per-instance volumes', `specify one instance's volume: ${own.volume}.0`);
+}
+
+/**
+ * Throws when an LRP with a volume for each instance switches to or from every cell. Such a volume is named after its
+ * index or its cell, so all would start empty.
+ */
+export function refuseSwitch(before: DesiredLrp, next: DesiredLrp): void {
+  if (before.everyCell === next.everyCell) return;
+  const own =
+    volumeMounts(before).find(({ each }) => each === true) ?? volumeMounts(next).find(({ each }) => each);
+  if (own === undefined) return;
+  throw refusal(
+    `${next.guid} cannot switch to or from one instance per host: its "${own.volume}" volumes would get new names and start empty`,
+    "create the service under a new name, and transfer the data with 'skep volume export' and 'skep volume import'",
+  );
+}
+
+/**
+ * The record that a volume is to have: the same object when it exists as it is wished. Throws when it exists in another
+ * way. A volume without a driver needs no record in advance: the brain makes it with the first claim.
+ *
+ * @param draw gives a random name each time
+ */
+export function ensureVolume(
+  existing: Volume | undefined,
+  request: Pick<Volume, 'domain' | 'name' | 'home' | 'driver'>,
+  now: number,
+  draw: () => string,
+): Volume {
+  refuseBadDriver(request);
+  if (existing === undefined) return newVolume(request, now, draw);
+
+  const text = volumeText(request);
+  const driverText = ({ driver }: typeof request): string =>
+    JSON.stringify([
+      driver?.name,
+      Object.entries(driver?.options ?? {}).sort(([a], [b]) => (a < b ? -1 : 1)),
+    ]);
+  if (driverText(existing) !== driverText(request)) {
+    const has = existing.driver === undefined ? 'without a driver' : 'with a different driver or options';
+    const loses =
+      existing.driver === undefined ? 'which deletes its data' : 'which does not delete its files';
+    throw new SkepError('ResourceExists', `volume ${text} already exists ${has}`, {
+      hint: `choose another name, or remove the existing volume first, ${loses}: skep volume rm ${text}`,
+    });
+  }
+
+  if (request.home === undefined || request.home === existing.home) return existing;
+  if (existing.home === undefined) return { ...existing, home: request.home };
+  throw new SkepError('ResourceExists', `volume ${text} already exists on ${existing.home}`, {
+    hint: `to move the volume to ${request.home}: skep volume move ${text} ${request.home}`,
+  });
+}
+
+/** The record of a volume that is to start empty, whatever data of its name is known. */
+export function startingEmpty(volume: Volume): Volume {
+  if (volume.startsEmpty === true) return volume;
+  if (volume.isNew === true) return { ...volume, startsEmpty: true };
+  const text = volumeText(volume);
+  if (volume.driver !== undefined)
+    throw new SkepError(
+      'InvalidRequest',
+      `volume ${text} uses a driver, so Skep cannot tell whether it is empty`,
+      {
+        field: 'empty',
+      },
+    );
+
+  throw new SkepError('ResourceExists', `volume ${text} already contains data`, {
+    hint: `to keep the data under another name: skep volume rename ${text} NAME`,
+  });
+}
+
+function refuseBadDriver({ driver, home }: Pick<Volume, 'driver' | 'home'>): void {
+  const refuse = (message: string, hint: string) =>
+    new SkepError('InvalidRequest', message, { field: 'driver', hint });
+  if (driver === undefined) return;
+  if (home !== undefined)
+    throw refuse('a volume that uses a driver cannot be assigned to a host', 'remove --host');
+  if (driver.name !== 'local') return;
+  // Each cell would have an empty volume of its own, and an instance that moves would lose its data.
+  if (!driver.options['type'] || !driver.options['device']) {
+    const example = 'type=nfs, o=addr=nas.example.com and device=:/shop';
+    throw refuse(
+      'the "local" driver requires the type and device options',
+      `for example ${example}. Volumes on a host's own disk do not need a driver`,
+    );
+  }
+
+  const source = boundDirectory({ driver })?.source;
+  if (source !== undefined && !/^\/(?!(.*\/)?\.\.?(\/|$))/.test(source)) {
+    throw refuse(
+      `with o=bind, device must be an absolute path without ".." (got "${source}")`,
+      'for example device=/srv/shop',
+    );
+  }
+}

@@ -1,0 +1,42 @@
+/** Keeps private keys encrypted, and gives those of certificates to edge hosts. */
+import { SkepError } from '../../base/core/errors.ts';
+import { chosenEdgeHosts } from '../../store/core/edge-hosts.ts';
+import { sealedKey, turnKey } from '../../store/core/keys.ts';
+import { certificateOfHost } from '../../store/core/route-certificates.ts';
+import type { CellContext } from '../cell-report.ts';
+import { replicaDeadlineMs } from '../context.ts';
+
+type Keeping = Pick<CellContext, 'bbs' | 'vault'>;
+
+export async function sealedPut({ vault }: Keeping, key: string, pem: string, signal: AbortSignal) {
+  if (vault === undefined) throw new SkepError('Unavailable', 'this server cannot encrypt private keys');
+  return { key, value: await vault.seal(key, new TextEncoder().encode(pem), { signal }) };
+}
+
+/** Undefined: there is none, or this server cannot decrypt it. Throws when the store does not answer. */
+export async function openSealed(
+  { bbs, vault }: Keeping,
+  key: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const [record] = (await bbs.read([key], { signal })).records;
+  const opened = record && (await vault?.open(key, record.value, { signal }).catch(() => undefined));
+  return opened && new TextDecoder().decode(opened);
+}
+
+/** Part of every write that can give a host to a certificate of another name. */
+export const choiceOfCertificates = { unique: 'certificates' };
+
+/** It throws `Unavailable`, because this server may be behind. The cell then asks the next one. */
+export async function certificateForCell(context: CellContext, { name }: { readonly name: string }) {
+  const { bbs, replica, cellId, signal } = context;
+  if (!chosenEdgeHosts(replica.state).includes(cellId))
+    throw new SkepError('Unavailable', `host ${cellId} is not an edge host`);
+  // The cell would keep an old certificate as the new one.
+  const [turn] = (await bbs.read([turnKey(choiceOfCertificates.unique)], { signal })).records;
+  await replica.waitFor(turn?.revision ?? 0, replicaDeadlineMs, signal);
+  const used = certificateOfHost(replica.state, name);
+  const pem = used && (await openSealed(context, sealedKey('certificate', used), signal));
+  if (pem !== undefined) return { pem };
+  throw new SkepError('Unavailable', `this server has no private key for certificate ${name}`);
+}

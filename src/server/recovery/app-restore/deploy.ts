@@ -1,0 +1,39 @@
+/** Deploys an application's configuration from a cluster backup as a new revision. */
+
+import { restoredMessage } from '../../../api/backups/app-restore-routes.ts';
+import { asUserOf } from '../../access/as-user.ts';
+import { applyCommit } from '../../applications/handlers.ts';
+import { prepareFor } from '../../applications/prepare-for.ts';
+import type { PlanRequest } from '../../applications/resolve-request.ts';
+import type { ApiContext, Call } from '../../context.ts';
+import type { RestoredDefinition } from './saved-application.ts';
+
+/** An application with grants keeps to today's, so that a restore brings back no permission that was revoked. */
+export const deployerOf = ({ replica }: ApiContext, name: string, call: Call): Call =>
+  replica.state.grants.has(name) ? asUserOf(name, call) : call;
+
+export const requestOf = ({ spec, digests, completed }: RestoredDefinition): PlanRequest => ({
+  spec,
+  pull: false,
+  refill: [],
+  restored: { digests, completed },
+});
+
+export async function deployDefinition(
+  context: ApiContext,
+  call: Call,
+  definition: RestoredDefinition,
+  backup: string,
+) {
+  const { name } = definition.spec;
+  const [request, deployer] = [requestOf(definition), deployerOf(context, name, call)];
+
+  const { basis } = await prepareFor(context, name, request, deployer);
+  return await applyCommit(
+    context,
+    name,
+    { ...request, basis, message: restoredMessage(backup) },
+    deployer,
+    undefined,
+  );
+}

@@ -1,0 +1,298 @@
+/** What an application restore reverts and what it leaves. The reliability tests cover volumes. */
+
+import { expect, test } from 'vitest';
+import {
+  ApplicationWorld,
+  buildSecret,
+  buildService,
+  buildShop,
+} from '../../../../test/kit/applications/application-world.ts';
+import { socketPair } from '../../../../test/kit/socket-pair.ts';
+import { login, passphrase, target } from '../../../../test/kit/volumes/backup-world.ts';
+import { MemoryTarget } from '../../../../test/kit/volumes/memory-target.ts';
+import { buildVolume } from '../../../../test/kit/volumes/volume-play.ts';
+import { saveStore } from '../../../../test/sim/store-backups.ts';
+import { sendControl, sendData } from '../../../agent/links/send.ts';
+import {
+  clusterTag,
+  imagesPath,
+  type Manifest,
+  manifestFile,
+  manifestText,
+  repositoryAt,
+  storeFile,
+  storePath,
+} from '../../../model/backup-manifest.ts';
+import type { CellId, ProcessGuid } from '../../../model/ids.ts';
+import { backupDefaults } from '../../../model/volume-backup.ts';
+import { encode } from '../../../store/core/codec.ts';
+import { clusterBackupKey, clusterBackupKeysKey, volumeKey } from '../../../store/core/keys.ts';
+import { volumeOf } from '../../../store/core/volumes.ts';
+import { operations } from '../../http/operations.ts';
+import { jobKinds } from '../../job-kinds.ts';
+import { followKey } from '../../records/gitops.ts';
+import { sealedPut } from '../../records/sealed.ts';
+import { readValue } from '../../secrets/values.ts';
+import { volumeJobs } from '../../volumes/jobs.ts';
+
+const params = { name: 'shop' };
+
+const shopWith = (value: string, more = {}) =>
+  buildShop(
+    [
+      buildService('web', {
+        image: 'web:1.0',
+        secrets: [{ name: 'shop_own' }, { name: 'shop_shared' }],
+        sidecars: [{ name: 'side', image: `side:${value}` }],
+        watchImage: { autoUpdate: '00:00-24:00' },
+        ...more,
+      }),
+    ],
+    { secrets: [buildSecret('shop_own', value), buildSecret('shop_shared', value)] },
+  );
+
+async function backedUpShop(more = {}, gaps: Manifest['gaps'] = [], image?: string) {
+  const world = await ApplicationWorld.begin();
+  const { clock, bbs, life } = world.server;
+  world.registry.set('web:1.0', { digest: `sha256:${'a'.repeat(64)}` });
+  await world.up(shopWith('old', more));
+
+  const memory = new MemoryTarget(clock);
+  Object.assign(world.context, memory.serverParts());
+  const store = memory.open(repositoryAt(target, storePath, login, passphrase));
+  const imageStore = memory.open(repositoryAt(target, imagesPath, login, 'images'));
+  await imageStore.create();
+  const saved = { id: 'sha256:1', platform: 'linux/x64', bytes: 1, snapshot: await imageStore.write({}, []) };
+  const images = image === undefined ? [] : [{ ...saved, names: [image] }];
+  const about = {
+    release: '1',
+    clusterId: 'test',
+    at: clock.now(),
+    hasMesh: false,
+    hosts: [],
+    imagesPassword: 'images',
+  };
+  const manifest = Buffer.from(manifestText({ ...about, volumes: [], images, gaps }));
+  await store.create();
+  const backup = await store.write(
+    { [storeFile]: await saveStore(bbs.store, about.at), [manifestFile]: manifest },
+    [clusterTag],
+  );
+
+  const keys = await sealedPut(
+    world.context,
+    clusterBackupKeysKey,
+    JSON.stringify({ login, password: passphrase, seed: '' }),
+    life.signal,
+  );
+  await world.server.put(keys.key, keys.value);
+  await world.server.put(
+    clusterBackupKey,
+    encode('clusterBackup', { v: 1, ...backupDefaults, target, since: 0, owner: '', repository: '' }),
+  );
+  return { world, backup };
+}
+
+test('it reverts the definition and its own secrets, but not a shared one, and pauses automatic updates', async () => {
+  const { world, backup } = await backedUpShop();
+  await world.up(shopWith('new'));
+  await world.call('desireLrp', {
+    body: { guid: 'other', image: 'other:1', secrets: [{ name: 'shop_shared' }] },
+  });
+
+  const { warnings } = await world.call('planAppRestore', { params, body: {} });
+  expect(warnings.join('\n')).toMatch(
+    /revert .*: shop_own\n.*current values: secret shop_shared\n.*paused .*: web/,
+  );
+  await world.call('deployRestoredApp', { params, body: { backup } });
+  await world.ended();
+
+  const { secrets = [], sidecars, watchImage } = world.lrp('web') ?? {};
+  const values = secrets.map(({ name, version = 0 }) =>
+    readValue(world.context, { kind: 'secret', name }, version, world.server.life.signal),
+  );
+  await world.pass(250);
+  expect((await Promise.all(values)).join()).toBe('old,new');
+  expect([sidecars?.[0]?.image, watchImage?.autoUpdate]).toEqual(['side:old', undefined]);
+});
+
+test('it pauses Git deployments, but a copy does not', async () => {
+  const { world } = await backedUpShop();
+  const source = { url: 'https://git.test/shop', login: 'none', hostKeys: [] };
+  const follow = { v: 1, ...params, ...source, at: 0, by: 'ann', turn: 'a', isDue: false, restoredAt: 0 };
+  await world.server.put(followKey('shop'), JSON.stringify(follow));
+  const paused = () => world.state.follows.get('shop')?.value.paused;
+
+  await world.call('restoreAppData', { params, body: { as: 'rescue', volumes: [] } });
+  expect(paused()).toBeUndefined();
+  await world.call('restoreAppData', { params, body: { volumes: [] } });
+  expect(paused()).toBeDefined();
+});
+
+test("it passes today's conflict checks and grants", async () => {
+  const service = { name: 'web', publish: [{ hostPort: 8080, containerPort: 80 }] };
+  const { world } = await backedUpShop({ service });
+  await world.up(shopWith('new'));
+  await world.call('desireLrp', { body: { guid: 'other', image: 'other:1', service } });
+  await expect(world.call('planAppRestore', { params, body: {} })).rejects.toThrow('8080');
+
+  await world.call('changeGrants', { params, body: {} });
+  for (const body of [{}, { as: 'rescue' }])
+    await expect(world.call('planAppRestore', { params, body })).rejects.toMatchObject({
+      code: 'Unauthorized',
+    });
+});
+
+test('a copy stays until it is removed, and needs a free name', async () => {
+  const { world } = await backedUpShop();
+  const start = (as: string) => world.call('restoreAppData', { params, body: { as, volumes: [] } });
+  const phase = () => world.state.rehearsals.get('rescue')?.value.phase;
+
+  await start('rescue');
+  await world.until(() => phase() === 'kept');
+  world.server.clock.set(30 * 86_400_000);
+  await world.pass(35_000);
+  expect(phase()).toBe('kept');
+  for (const name of ['shop', 'rescue']) await expect(start(name)).rejects.toThrow('already in use');
+
+  await world.call('endRehearsal', { params: { ...params, id: 'rescue' } });
+  await world.until(() => phase() === 'over' && world.state.desired.size === 1);
+  expect((await start('rescue')).copy?.phase).toBe('copying');
+});
+
+/** Runs the job of a restore whose download has finished, with no client. `onStopped` runs before the data is replaced. */
+async function runRestoreJob(onStopped: (world: ApplicationWorld) => Promise<unknown>, active = 'current') {
+  const { world, backup } = await backedUpShop();
+  await world.up(shopWith('new', { instances: 2 }));
+
+  const { dispatcher } = world.context;
+  const openStream: typeof dispatcher.openStream = async (cellId, request, options) => {
+    if (request.kind !== 'volume' || request.ask.action !== 'backup')
+      return await dispatcher.openStream(cellId, request, options);
+    await onStopped(world);
+    const { left, right } = socketPair();
+    void sendData(right, {})
+      .then(() => sendControl(right, { kind: 'exit' }))
+      .catch(() => undefined);
+    return left;
+  };
+  void volumeJobs(jobKinds).run(
+    { ...world.context, dispatcher: { ...dispatcher, openStream } },
+    world.server.life.signal,
+  );
+
+  const volume = buildVolume('shop/data', 'a', {
+    data: active,
+    job: {
+      kind: 'restore',
+      id: 'j',
+      since: 0,
+      to: 'a' as CellId,
+      isForeign: false,
+      set: 'restored',
+      backup: { id: 'abcd1234', at: 1, volume: 'shop/data', bytes: 1, writers: [] },
+      stops: ['shop_web' as ProcessGuid],
+      application: { backup },
+    },
+  });
+  await world.server.put(volumeKey(volume), encode('volume', volume));
+  await world.until(() => volumeOf(world.state, volume)?.ended !== undefined);
+  await world.ended();
+
+  const [after, web] = [volumeOf(world.state, volume), world.lrp('web')];
+  return [after?.ended?.['restore']?.outcome, after?.data, web?.sidecars?.[0]?.image, web?.instances];
+}
+
+test('the leader deploys the restored configuration without the client', async () => {
+  const result = await runRestoreJob(async (world) => expect(world.instance('web')).toBeUndefined());
+  expect(result).toEqual(['done', 'restored', 'side:old', 1]);
+});
+
+test('a new leader deploys it if the data has already been replaced', async () => {
+  expect(await runRestoreJob(() => expect.unreachable(), 'restored')).toEqual([
+    'done',
+    'restored',
+    'side:old',
+    1,
+  ]);
+});
+
+test.each([
+  ['failed', () => Promise.reject(new Error('the disk is full'))],
+  [
+    'cancelled',
+    (world: ApplicationWorld) =>
+      operations.cancelVolumeJob(
+        world.context,
+        { params: { domain: 'shop', name: 'data' } },
+        { actor: 'ann', signal: world.server.life.signal },
+      ),
+  ],
+])('a %s restore restarts the services that it stopped', async (outcome, interrupt) => {
+  expect(await runRestoreJob(interrupt)).toEqual([outcome, 'current', 'side:new', 2]);
+});
+
+/** Restores a service whose image was built on a host. Returns the plan and the hosts that loaded the image. */
+async function restoreLocalImage(constraints: string[], hosts: Record<string, 'has it' | 'silent'>) {
+  const image = 'local:1';
+  const { world } = await backedUpShop(
+    { image, placement: { constraints }, watchImage: undefined },
+    [],
+    image,
+  );
+  await world.up(shopWith('new'));
+  world.imageVolumes.set(image, undefined);
+
+  const loaded: string[] = [];
+  const { dispatcher } = world.context;
+  const original = dispatcher.openStream;
+  dispatcher.openStream = async (cellId, request, options) => {
+    const isLoad = request.kind === 'volume' && request.ask.action === 'backup';
+    if (!isLoad && request.kind !== 'imageCopy') return await original(cellId, request, options);
+    if (hosts[cellId] === 'silent') throw new Error('timed out');
+    if (isLoad) loaded.push(cellId);
+
+    const { left, right } = socketPair();
+    void sendData(right, { store: cellId, copies: hosts[cellId] ? [{ image, layers: [] }] : [] })
+      .then(() => sendControl(right, { kind: 'exit' }))
+      .catch(() => undefined);
+    return left;
+  };
+
+  const plan = await world.call('planAppRestore', { params, body: {} });
+  await world.call('restoreAppData', { params, body: { volumes: [] } });
+  return { plan, loaded };
+}
+
+const onB = ['node.hostname==b'];
+
+test.each([
+  ['on the host that its service is pinned to', onB, {}, ['b']],
+  ['there even if another host has it', onB, { a: 'has it' }, ['b']],
+  ['on every host that can run its service', [], {}, ['a', 'b']],
+  ['only on hosts that report it missing', [], { a: 'silent' }, ['b']],
+] as const)('a host-built image is loaded %s', async (_name, constraints, hosts, expected) => {
+  const { plan, loaded } = await restoreLocalImage([...constraints], hosts);
+
+  expect(loaded).toEqual(expected);
+  expect(plan.deployment?.warnings).toEqual([]);
+});
+
+test("a restore fails if the service's only host does not report whether it has the image", async () => {
+  await expect(restoreLocalImage(onB, { b: 'silent' })).rejects.toThrow('b did not respond');
+});
+
+test("the plan reports only the gaps of the application's own services", async () => {
+  const gap = { kind: 'host', name: '/srv' } as const;
+  const { world } = await backedUpShop({}, [
+    { ...gap, text: 'own', users: ['shop_web'] },
+    { ...gap, text: 'schedule shop_web', users: ['schedule shop_web'] },
+    { ...gap, text: '/srv of shop_web in an older backup' },
+  ]);
+  const { warnings } = await world.call('planAppRestore', { params, body: {} });
+
+  expect(warnings.filter((one) => one.startsWith('not fully covered'))).toEqual([
+    expect.stringMatching(/own$/),
+    expect.stringMatching(/older backup$/),
+  ]);
+});

@@ -1,0 +1,241 @@
+/** Creates, lists, changes and removes LRPs. */
+
+import type { LrpView, RouteOutput } from '../../api/endpoints.ts';
+import { watchChanges } from '../../api/images/watch-text.ts';
+import { autoscaleChanges } from '../../api/workloads/autoscale-text.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import { hasHttpOptions } from '../../model/check.ts';
+import {
+  updateLrp as applyUpdate,
+  type DesiredLrp,
+  type DesiredLrpSpec,
+  type DesiredLrpUpdate,
+  desireLrp as freshLrp,
+  removeLrp as markRemoved,
+} from '../../model/desired-lrp.ts';
+import { asksDockerDefaults } from '../../model/docker-defaults.ts';
+import { scaledCause } from '../../model/event-facts.ts';
+import { laterOptionOf } from '../../model/later-options.ts';
+import { logLimitOf } from '../../model/log-limit.ts';
+import { hasSteps } from '../../model/step-tree.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { StoredRecord } from '../../store/bbs.ts';
+import { refuseAutoscale } from '../../store/core/autoscale.ts';
+import { refuseScaling } from '../../store/core/every-cell.ts';
+import { desiredKey, strayEndKey } from '../../store/core/keys.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import { keepsStrays, straysOfLrp } from '../../store/core/restore-plan.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { volumesKept } from '../../store/core/volumes.ts';
+import { autoscaleNotes, withNotes } from '../autoscale/explain.ts';
+import { asKnown } from '../away-cells.ts';
+import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
+import { pinImage, pinNotes } from '../images/images.ts';
+import { pinSidecars, sidecarNotes } from '../images/sidecars.ts';
+import { refuseWatch } from '../images/watch-findings.ts';
+import { usageField } from '../live-metrics.ts';
+import { livingLrp, noSuchLrp } from '../lookup.ts';
+import { admitMounts, storageUniques } from '../mounts/admit.ts';
+import { newImageNotes } from '../mounts/image-data.ts';
+import { admitNewVolumes } from '../mounts/known.ts';
+import { mountNotes } from '../mounts/notes.ts';
+import { admitService } from '../networking/admit-service.ts';
+import { refuseReached, uniquesOf } from '../networking/service-refusals.ts';
+import { inOrder, pageOf } from '../paging.ts';
+import { refuseLostPort } from '../routes/ports.ts';
+import { pinSecrets } from '../secrets/pin.ts';
+import { lrpView } from '../views/rows.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
+
+const listLrps: Handler<'listLrps'> = async (context, { query }, call) => {
+  const state = await currentState(context, call.signal);
+  const now = context.clock.now();
+  const page = pageOf(inOrder(state.desired, state.order.desired, query.after), query.limit, ({ value }) =>
+    query.domain === undefined || value.domain === query.domain
+      ? knownView(context, state, value, now)
+      : undefined,
+  );
+  return { ...page, revision: state.revision };
+};
+
+const getLrp: Handler<'getLrp'> = async (context, { params }, call) => {
+  const state = await currentState(context, call.signal);
+  const desired = state.desired.get(params.guid)?.value;
+  if (desired === undefined) throw noSuchLrp(state, params.guid);
+  return knownView(context, state, desired, context.clock.now());
+};
+
+function knownView({ figures }: ApiContext, state: ClusterState, desired: DesiredLrp, now: number): LrpView {
+  const view = lrpView(state, desired, { see: (lrp) => asKnown(state, lrp), now });
+  return { ...view, ...usageField(figures?.ofLrp(state, desired.guid)) };
+}
+
+/** Throws `ResourceExists` when the name is in use, also while the instances of a removed LRP still stop. */
+const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) => {
+  await admitNewVolumes(context, body, undefined, call.signal);
+  const pin = () => pinImage(context, context.replica.state, undefined, body, call.signal);
+  const sidecars = await pinSidecars(context, undefined, body, call.signal);
+  return await createLrp(context, { ...body, ...sidecars }, pin, call);
+};
+
+/** @param pin finds the exact image */
+export async function createLrp(
+  context: ApiContext,
+  body: DesiredLrpSpec,
+  pin: () => Promise<string | undefined>,
+  call: Call,
+): Promise<RouteOutput<'desireLrp'>> {
+  const later = laterOptionOf(body);
+  if (later !== undefined) refuseOlderHosts(context.replica.state, capabilities.definitions, later);
+  if (asksDockerDefaults(body)) refuseOlderHosts(context.replica.state, capabilities.dockerDefaults);
+  if (hasHttpOptions(body)) refuseOlderHosts(context.replica.state, capabilities.httpCheckOptions);
+  if (logLimitOf(body)) refuseOlderHosts(context.replica.state, capabilities.logLimits);
+  if (body.entrypoint !== undefined)
+    refuseOlderHosts(context.replica.state, capabilities.definitions, 'custom entrypoints');
+  if (hasSteps(body)) refuseOlderHosts(context.replica.state, capabilities.steps);
+  if (body.autoscale) refuseOlderHosts(context.replica.state, capabilities.definitions, 'autoscaling');
+  refuseWatch(context.replica.state, body);
+  if (body.everyCell === true) await allowEveryCell(context, body, call);
+  const notes = await admitService(context, body, undefined, call.signal);
+  const key = desiredKey(body.guid);
+  const { state } = context.replica;
+  if (body.pull !== undefined) refuseOlderHosts(state, capabilities.definitions, 'pull policies');
+  const imageDigest = state.desired.has(body.guid) ? undefined : await pin();
+  const uniques = [...uniquesOf(body), ...storageUniques(state, body)];
+  const written = await write(context, call, [key, ...uniques], ([record]) => {
+    refuseExisting(body.guid, record);
+    refuseReached(context.replica.state, body);
+    const fresh = freshLrp(
+      admitMounts(state, pinSecrets(state, body)),
+      context.clock.now(),
+      randomName(context.rng),
+    );
+    const desired = imageDigest === undefined ? fresh : { ...fresh, imageDigest };
+    refuseAutoscale(desired);
+    const wanted =
+      body.everyCell === true ? 'one instance per eligible host' : instancesOf(desired.instances);
+    const message = `requested ${wanted} with image ${desired.image}`;
+    const event = putEvent(context, call, { type: 'lrp.desired', subject: body.guid, message });
+    return { puts: [put(key, desired), event], result: desired };
+  });
+  const told = withNotes(notes, [
+    ...autoscaleNotes(state, undefined, written.result),
+    ...mountNotes(state, undefined, written.result),
+    ...pinNotes(context, body.image, imageDigest),
+    ...sidecarNotes(context, body.guid, body),
+    ...newImageNotes(state, written.result, context.images.volumesOf(body.image)),
+  ]);
+  return { revision: written.revision, desired: written.result, ...told };
+}
+
+async function allowEveryCell(
+  context: ApiContext,
+  { instances }: HandlerInput<'desireLrp'>['body'],
+  { signal }: Call,
+): Promise<void> {
+  refuseOlderHosts(
+    await currentState(context, signal),
+    capabilities.definitions,
+    'services with one instance per host',
+  );
+  // The default is 1.
+  if (instances === 1) return;
+  throw new SkepError(
+    'InvalidRequest',
+    `cannot set an instance count (${instances}) for a service that runs on every eligible host`,
+    { field: 'instances', hint: 'omit the instance count' },
+  );
+}
+
+function refuseExisting(guid: string, record: StoredRecord | undefined): void {
+  if (record === undefined) return;
+  const removing = decodeRecord('desired', record)?.removedAt !== undefined;
+  const message = removing ? `service "${guid}" is still being removed` : `service "${guid}" already exists`;
+  const hint = removing
+    ? "its instances are stopping: try again when 'skep ps' no longer shows it"
+    : `choose another name, update the existing service with 'skep update ${guid}', or remove it first with 'skep rm ${guid}'`;
+  throw new SkepError('ResourceExists', message, { field: 'guid', hint });
+}
+
+export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, body }, call) => {
+  const key = desiredKey(params.guid);
+  if (body.autoscale) refuseOlderHosts(context.replica.state, capabilities.definitions, 'autoscaling');
+  refuseWatch(context.replica.state, { guid: params.guid, watchImage: body.watchImage ?? undefined });
+  const shown = context.replica.state.desired.get(params.guid)?.value;
+  const scaled = { instances: body.instances, autoscale: body.autoscale ?? undefined };
+  if (shown !== undefined) await admitNewVolumes(context, { ...shown, ...scaled }, shown, call.signal);
+  const service = body.service ?? undefined;
+  const notes = shown && service && (await admitService(context, { ...shown, service }, shown, call.signal));
+  const written = await write(context, call, [key, ...uniquesOf({ service })], ([record]) => {
+    const before = livingLrp(context.replica.state, params.guid, record);
+    refuseOther(before, query.ifInstances);
+    if (body.instances !== undefined) refuseScaling(before);
+    const desired = applyUpdate(before, body, context.clock.now());
+    if (service !== undefined) refuseReached(context.replica.state, desired);
+    refuseLostPort(context.replica.state, before, desired);
+    refuseAutoscale(desired);
+    const message = describeUpdate(before, desired, body);
+    const cause = scaledCause(before, desired);
+    const event = putEvent(context, call, { type: 'lrp.changed', subject: params.guid, message, cause });
+    return { puts: [put(key, desired), event], result: desired };
+  });
+  const { state } = context.replica;
+  const told = withNotes(notes, [
+    ...autoscaleNotes(state, shown, written.result),
+    ...mountNotes(state, shown, written.result),
+  ]);
+  return { revision: written.revision, desired: written.result, ...told };
+};
+
+/** Whoever decided saw another number of instances, so they decided about something else. */
+function refuseOther({ guid, instances }: DesiredLrp, shown: number | undefined): void {
+  if (shown === undefined || shown === instances) return;
+  const message = `${guid} is now scaled to ${instancesOf(instances)}, not ${shown}: nothing was changed`;
+  throw new SkepError('ResourceConflict', message, {
+    field: 'ifInstances',
+    hint: 'check its current state and try again',
+  });
+}
+
+function describeUpdate(before: DesiredLrp, next: DesiredLrp, update: DesiredLrpUpdate): string {
+  const changes = [...autoscaleChanges(before, next), ...watchChanges(before, next)];
+  if (update.instances !== undefined || next.instances !== before.instances)
+    changes.push(`instances ${before.instances} → ${next.instances}`);
+  if (update.routes !== undefined) changes.push('routes changed');
+  if (update.annotation !== undefined) changes.push('annotation changed');
+  if (update.service !== undefined) changes.push('names and published ports changed');
+  return changes.length === 0 ? 'nothing changed' : changes.join(', ');
+}
+
+/**
+ * If the LRP is being removed already, this succeeds and changes nothing. After a restore it also stops unknown
+ * containers of the LRP, even when nothing else is left of it.
+ */
+export const removeLrp: Handler<'removeLrp'> = async (context, { params: { guid }, query }, call) => {
+  const key = desiredKey(guid);
+  const now = context.clock.now();
+  const { state } = context.replica;
+  const volumes = volumesKept(state, guid).map(volumeText);
+  const strayEnd = keepsStrays(state, now) ? [put(strayEndKey(guid), { v: 1, guid, at: now })] : [];
+  const { revision } = await write(context, call, [key], ([record]) => {
+    const desired = decodeRecord('desired', record);
+    const strays = straysOfLrp(state, guid, now).length;
+    if (desired === undefined && strays === 0) throw noSuchLrp(state, guid);
+    if (desired?.removedAt !== undefined) return { result: undefined };
+    if (desired !== undefined) refuseOther(desired, query.ifInstances);
+    const message = `removed; stopping ${instancesOf((desired?.instances ?? 0) + strays)}`;
+    const event = putEvent(context, call, { type: 'lrp.removed', subject: guid, message });
+    const removed = desired === undefined ? [] : [put(key, markRemoved(desired, now))];
+    return { puts: [...removed, ...strayEnd, event], result: undefined };
+  });
+  const routes = state.edge.routesTo.get(guid);
+  return { revision, ...(routes && { routes: [...routes].sort() }), ...(volumes.length > 0 && { volumes }) };
+};
+
+function instancesOf(count: number): string {
+  return count === 1 ? '1 instance' : `${count} instances`;
+}
+
+export const lrpHandlers = { listLrps, getLrp, desireLrp, updateLrp, removeLrp };

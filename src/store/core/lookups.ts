@@ -1,0 +1,28 @@
+/** Looks up the records of an instance or a host in the cluster state. */
+
+import type { ActualLrp } from '../../model/actual-lrp.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { RosterMember } from '../../model/roster.ts';
+import type { ClusterState } from './state.ts';
+import type { ActualSlots } from './versioned.ts';
+
+/** The records of an index. The one that counts comes first. */
+export function recordsOf(slots: ActualSlots | undefined): ActualLrp[] {
+  const records: ActualLrp[] = [];
+  if (slots?.ordinary) records.push(slots.ordinary.value);
+  if (slots?.suspect) records.push(slots.suspect.value);
+  if (slots?.evacuating) records.push(slots.evacuating.value);
+  return records;
+}
+
+/** What the brain remembers about a cell. A cell may have the name of something that every object has. */
+export function memberOf(state: ClusterState, cellId: CellId): RosterMember | undefined {
+  const cells = state.roster?.value.cells ?? {};
+  return Object.hasOwn(cells, cellId) ? cells[cellId] : undefined;
+}
+
+/** The zone of a cell, even if the cell is away. */
+export function zoneOf(state: ClusterState, cellId: CellId | undefined): string {
+  if (cellId === undefined) return '';
+  return state.cells.get(cellId)?.value.zone ?? memberOf(state, cellId)?.zone ?? '';
+}

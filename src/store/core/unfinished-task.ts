@@ -1,0 +1,25 @@
+/** Finds the command before an update that still runs. */
+
+import { SkepError } from '../../base/core/errors.ts';
+import type { Rollout } from '../../model/rollout.ts';
+import type { ClusterState } from './state.ts';
+
+/**
+ * The command of the update in progress, if it has not ended. An update that takes over waits for it too, and must not
+ * start a second one beside it.
+ */
+export function unfinishedTask(
+  { tasks }: ClusterState,
+  running: Rollout | undefined,
+  hasOwn: boolean,
+): NonNullable<Rollout['change']>['before'] {
+  const before = running?.change?.before;
+  const state = before === undefined ? undefined : tasks.get(before.task)?.value.state;
+  if (before?.isDone === true || (state !== 'PENDING' && state !== 'RUNNING')) return undefined;
+  if (!hasOwn) return before;
+  const message = `the pre-update command of the current update has not finished: task ${before?.task}`;
+  throw new SkepError('ResourceConflict', message, {
+    field: 'before',
+    hint: `wait for the task to finish, or cancel it: skep task cancel ${before?.task}`,
+  });
+}

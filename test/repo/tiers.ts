@@ -1,0 +1,48 @@
+/** The order of topics within the agent and the server. A topic may import only those listed before it. */
+
+/** `.` stands for the files in the component's root that are not listed by name. */
+export const tiers: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  server: {
+    Foundation: '. records',
+    Resources: 'mesh ports auth secrets quorum images mounts networking outages routes access views logs',
+    Workloads: 'callbacks autoscale workloads updates schedules',
+    Storage: 'volumes failover backups',
+    Operations: 'hosts incidents applications rehearsals recovery gitops auto-update',
+    Monitoring: 'timeline metrics alerts log-sinks status',
+    'Entry points': 'dispatcher create-context.ts job-kinds.ts leader-loops.ts http',
+  },
+  agent: {
+    Foundation: 'core links .',
+    Resources: 'secrets images logs metrics log-sinks copy volumes failover mirror',
+    Workloads: 'steps console forward workloads',
+    'Entry points':
+      'streams usage.ts cell-presence.ts cell-status.ts create-context.ts cell.ts cell-metrics.ts docker host terminal',
+  },
+};
+
+/** These list every part of their component, so they may import any type. */
+export const contextFiles = ['src/server/context.ts', 'src/agent/cell-parts.ts', 'src/agent/cell-context.ts'];
+
+/** The imports that point up. Removing them would scatter handlers or add indirection. */
+export const exceptions = [
+  // Revoking a certificate can remove a server.
+  'server/auth/revoke.ts -> quorum/core/quorum-refusals.ts',
+  'server/auth/revoke.ts -> quorum/servers.ts',
+  // Services and routes compete for ports.
+  'server/networking/admit-service.ts -> routes/ports.ts',
+  'server/networking/service-refusals.ts -> routes/ports.ts',
+  // A volume's problems, removal, renaming and moves involve its backups and its mirror.
+  'server/volumes/problems.ts -> failover/mirror/problems.ts',
+  'server/volumes/problems.ts -> backups/volumes/restored-settings.ts',
+  'server/volumes/problems.ts -> backups/volumes/schedule.ts',
+  'server/volumes/handlers.ts -> backups/core/deleted-volumes.ts',
+  'server/volumes/rename-handlers.ts -> backups/volumes/repository.ts',
+  'server/volumes/move-parts.ts -> failover/mirror/switchover.ts',
+  // Each of these topics uses the other's results.
+  'server/failover/loop.ts -> applications/verdict/spare-hosts.ts',
+  'server/applications/handlers.ts -> gitops/core/view.ts',
+  'server/timeline/story.ts -> metrics/history.ts',
+  'server/alerts/look.ts -> status/problems.ts',
+  // The engine's interface includes file copies.
+  'agent/runtime.ts -> copy/ports.ts',
+];
