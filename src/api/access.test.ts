@@ -28,10 +28,10 @@ test('every route has a right, and every right a route', () => {
   expect(routes).toMatchObject(paths);
 });
 
-test('what changes something needs more than to read', () => {
+test('non-GET routes require more than read access, with known exceptions', () => {
   const onlyRead = Object.entries(paths).filter(([, { method }]) => method !== 'GET');
   const loose = onlyRead.filter(([, { right }]) => ['read', 'none'].includes(right));
-  // A plan changes nothing; the others prove who asks by themselves.
+  // Plans change nothing, and the other routes authenticate the caller themselves.
   expect(loose.map(([name]) => name).sort()).toEqual([
     'challenge',
     'enter',
@@ -50,13 +50,13 @@ test.each<[Role, readonly Right[]]>([
   ['console', ['none', 'console']],
   ['server', ['none', 'read', 'server', 'host']],
   ['cell', ['none', 'cell', 'host']],
-])('%s may %s', (role, allowed) => {
+])('%s has the rights %s', (role, allowed) => {
   const all: readonly Right[] = ['none', 'read', 'change', 'admin', 'console', 'server', 'cell', 'host'];
   expect(all.filter((right) => refusal(caller(role), right) === undefined)).toEqual(allowed);
   expect(roles).toContain(role);
 });
 
-test('a refusal says who one is, what one has and what is needed', () => {
+test('an authorization error includes the caller, their roles and the required role', () => {
   expect(refusal(caller('viewer'), 'change')).toMatchObject({
     code: 'Unauthorized',
     message: 'alice (viewer) is not allowed to change workloads, hosts or settings',
@@ -69,11 +69,11 @@ test('a refusal says who one is, what one has and what is needed', () => {
   });
 });
 
-test('without TLS everybody may everything, which is why it is for loopback only', () => {
+test('allows everything without TLS', () => {
   expect(refusal({ ...caller(), how: 'open' }, 'admin')).toBeUndefined();
 });
 
-test('streams that enter a container need console, those that look do not, an upgrade is for admins', () => {
+test('container access requires console, read-only streams require read, and upgrades require admin', () => {
   expect(streamRights).toEqual({
     logs: 'read',
     stats: 'read',
@@ -89,12 +89,12 @@ test('streams that enter a container need console, those that look do not, an up
   });
 });
 
-test('[diego 358] a cell is the one that its certificate names', () => {
+test("[diego 358] a cell's ID must match its certificate", () => {
   expect(() => authorizeCell({ ...caller('cell'), name: 'c-1' }, 'c-1')).not.toThrow();
   expect(() => authorizeCell({ ...caller('cell'), name: 'c-1' }, 'c-2')).toThrow(/not c-2/);
 });
 
-describe('a shell on a host', () => {
+describe('host shell access', () => {
   const refused = (who: Caller): SkepError | undefined => {
     try {
       authorizeHostShell(who);
@@ -111,12 +111,12 @@ describe('a shell on a host', () => {
     [['viewer'], false],
     [['cell'], false],
     [['server', 'cell'], false],
-  ])('%j: %s', (held, may) => {
+  ])('roles %j, allowed: %s', (held, may) => {
     const error = refused(caller(...held));
     expect(error === undefined).toBe(may);
     if (!may) expect(error).toMatchObject({ code: 'Unauthorized', hint: expect.stringContaining('console') });
   });
-  test('where nobody is known it is for who is on the machine', () => {
+  test('allows only local callers when authentication is disabled', () => {
     const open = (address: string | undefined): Caller => ({ ...caller(), how: 'open', address });
     expect([undefined, '127.0.0.2', '::1', '::ffff:127.0.0.1'].map((from) => refused(open(from)))).toEqual(
       Array(4).fill(undefined),

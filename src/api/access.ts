@@ -1,4 +1,7 @@
-/** Who may do what, and the refusals. It is checked before anything else. paths.ts has the right of each route. */
+/**
+ * Authorization checks and their errors, which run before anything else. paths.ts lists the right that each route
+ * requires.
+ */
 import { SkepError } from '../base/core/errors.ts';
 import {
   mayDo,
@@ -11,7 +14,7 @@ import {
 } from '../model/identity.ts';
 import type { StreamQuery } from './endpoints.ts';
 
-/** Streams that only show something need fewer rights than those that enter a container. */
+/** Read-only streams require fewer rights than those that access a container. */
 export const streamRights: { readonly [K in StreamQuery['kind']]: Right } = {
   logs: 'read',
   stats: 'read',
@@ -26,16 +29,16 @@ export const streamRights: { readonly [K in StreamQuery['kind']]: Right } = {
   upgrade: 'admin',
 };
 
-/** What is proved about the one who asks. */
+/** The authenticated identity behind a request. */
 export interface Caller {
-  /** Of the request that has opened a WebSocket. */
+  /** The ID of the request that opened the WebSocket. */
   readonly requestId?: string | undefined;
   /** `alice`, `host-a` or `uid 0`. Without TLS: the address. */
   readonly name: string;
   readonly roles: readonly Role[];
-  /** Present: the caller may use only the things of this application. */
+  /** If set, the caller is restricted to this application's resources. */
   readonly application?: string | undefined;
-  /** `open`: without TLS, everybody who can connect may do everything. */
+  /** `open`: TLS is disabled, so anyone who can connect has full access. */
   readonly how: 'certificate' | 'socket' | 'open' | 'nothing';
   /** Serial number of the certificate. */
   readonly serial?: string | undefined;
@@ -46,12 +49,13 @@ export interface Caller {
   /** Why the certificate or the ticket is not accepted. */
   readonly refusal?: string | undefined;
   /**
-   * It has shown an expired certificate. TLS has proved that it holds this key; the name and the rest are only claims.
+   * Set if the caller presented an expired certificate. TLS proves possession of the key; the other fields are
+   * unverified.
    */
   readonly expired?:
     | { readonly name: string; readonly isHost: boolean; readonly keyHash: string }
     | undefined;
-  /** Why a host no longer counts as the server that its certificate names. */
+  /** Why the host is no longer a server, despite its server certificate. */
   readonly lost?: string | undefined;
 }
 
@@ -67,11 +71,11 @@ const howToRenew = ({ name, isHost }: NonNullable<Caller['expired']>): string =>
 export const may = ({ how, roles }: Caller, right: Right): boolean =>
   right === 'none' || how === 'open' || mayDo(roles, right);
 
-/** Whether the caller sees the values of variables. Without a caller, the server itself asks. */
+/** Whether the caller may see environment variable values. Internal server calls have no caller. */
 export const seesValues = (caller: Caller | undefined): boolean =>
   caller === undefined || may(caller, 'change') || mayDoInApplication(caller.roles, 'change');
 
-/** Throws `Unauthenticated` when nobody knows who asks, and `Unauthorized` when they may not do it. */
+/** Throws `Unauthenticated` if the caller is unknown, and `Unauthorized` if they lack the right. */
 export function authorize(caller: Caller, right: Right): void {
   if (may(caller, right)) return;
   if (caller.how === 'nothing') {
@@ -89,12 +93,12 @@ export function authorize(caller: Caller, right: Right): void {
   throw new SkepError('Unauthorized', message, { hint: hintFor(right) });
 }
 
-/** The same for something that keeps a user for one application to that application. */
+/** Like `authorize`, for handlers that restrict application users to their own application. */
 export function authorizeLimited(caller: Caller, right: Right): void {
   if (!mayDoInApplication(caller.roles, right)) authorize(caller, right);
 }
 
-/** It is the same whatever was asked for, and whether that exists. */
+/** The error is the same for every request, so it does not reveal whether a resource exists. */
 export function closedTo({
   name,
   roles,
@@ -112,7 +116,7 @@ export function closedTo({
   });
 }
 
-/** What to do when a host was removed from the servers and should be one again. */
+/** The hint for making a removed server a server again. */
 export const serverAgain = (name: string): string =>
   `to make this host a server again, run 'skep server add ${name}' on a server. If it is a server-only host, run 'skep cert revoke ${name}', then rejoin with a new token`;
 

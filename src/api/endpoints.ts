@@ -1,6 +1,5 @@
 /**
- * The table of all routes, with the schemas of input and output. The server, the client and the reference are made from
- * it.
+ * All routes with their request and response schemas. The server, client and API reference are derived from this table.
  */
 
 import { z } from 'zod';
@@ -65,7 +64,7 @@ import { taskRoutes } from './workloads/task-routes.ts';
 
 export type { CellView, InstanceView, LrpView } from './workloads/row-shapes.ts';
 
-/** Lists come in pages. */
+/** Pagination parameters. */
 const page = {
   /** Maximum number of results. */
   limit: z.coerce.number().int().min(1).max(1_000).default(1_000),
@@ -77,7 +76,7 @@ const paged = <T extends z.ZodType>(row: T) =>
 
 const indexParam = z.coerce.number().int('must be an integer').min(0, 'must be at least 0');
 
-/** What somebody should know about the change, though it is done. */
+/** Notes for the user about a successful change. */
 const notes = z.array(z.string()).optional();
 
 const written = z.object({ revision: z.number() });
@@ -396,7 +395,7 @@ type Route = {
   readonly body?: z.ZodType;
   readonly response: z.ZodType;
 };
-/** A part in which everything may be left out may be left out itself. */
+/** A request part is optional if all its fields are. */
 type Part<R extends Route, K extends 'params' | 'query' | 'body'> = R[K] extends z.ZodType
   ? {} extends z.input<R[K]>
     ? { readonly [P in K]?: z.input<R[K]> | undefined }
@@ -411,12 +410,15 @@ export type RouteOutput<N extends RouteName> = z.infer<(typeof routes)[N]['respo
 export const watchQuerySchema = z.object({
   kind: z.enum(['instances', 'lrps', 'tasks', 'cells']),
   guid: z.string().optional(),
-  /** Only the instances or tasks on this cell. One that leaves it is gone. LRPs and cells are not filtered. */
+  /**
+   * Filters instances or tasks by host. One that leaves the host is reported as removed. Does not apply to services or
+   * hosts.
+   */
   cell: z.string().optional(),
 });
 export type WatchQuery = z.infer<typeof watchQuerySchema>;
 
-/** `key` names the row. A change without `row` means that the row is gone. */
+/** `key` identifies the row. A change without `row` is a deletion. */
 export type WatchMessage =
   | {
       readonly type: 'snapshot';

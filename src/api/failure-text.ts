@@ -1,4 +1,4 @@
-/** Why a send to an alert channel or a sink failed, in one line that may be stored and shown. */
+/** Formats an alert or log sink delivery failure as one line that is safe to store and display. */
 import { z } from 'zod';
 import { cleanLine } from '../base/core/clean-text.ts';
 import { messageOf } from '../base/core/errors.ts';
@@ -6,7 +6,10 @@ import { ProxyError } from '../base/outgoing/core/proxy-error.ts';
 
 const quoteMaxChars = 200;
 
-/** What the other side said. It may repeat the request in any encoding, so each longer piece of a secret is hidden too. */
+/**
+ * Redacts a remote response. It may echo the request in any encoding, so longer fragments of each secret are hidden
+ * too.
+ */
 export function quoted(said: string, secrets: readonly string[]): string {
   const pieces = secrets
     .flatMap((secret) => [secret, ...(secret.match(/[\p{L}\p{N}]{4,}/gu) ?? [])])
@@ -21,7 +24,7 @@ const errorSchema = z
   .object({ error: z.string(), message: z.string(), description: z.string(), errorDescription: z.string() })
   .partial();
 
-/** Most receivers give their reason in JSON, and Slack as text. A web page says nothing useful. */
+/** Most receivers report errors as JSON, and Slack as plain text. HTML responses are ignored. */
 function reasonIn(body: string): string {
   try {
     const { error, message, description, errorDescription } = errorSchema.parse(JSON.parse(body));
@@ -51,7 +54,7 @@ const networkFailures = (sender: string, noun: string): readonly (readonly [RegE
   ],
 ];
 
-/** Explains an error of the network, of TLS or of the proxy. */
+/** Explains a network, TLS or proxy error. */
 export function networkText(
   error: unknown,
   secrets: readonly string[],

@@ -26,7 +26,7 @@ test.each<[string, NameQuestion, string]>([
   ['cell:h3', {}, 'host h3'],
   ['shop.test/2', {}, 'route shop.test/2'],
   ['shop_d', {}, 'lrp shop_db'],
-])('%s with %j means %s', (typed, question, meant) => {
+])('%s with %j resolves to %s', (typed, question, meant) => {
   const { kind, name, index = '' } = meaningOf(typed, known, question);
   expect(`${kind} ${name} ${index}`.trim()).toBe(meant);
 });

@@ -1,33 +1,33 @@
-/** What a typed name means. Commands and the terminal UI share these rules, and `src/client/names.ts` asks for the names. */
+/** Name resolution rules shared by the CLI and the terminal UI. `src/client/names.ts` fetches the known names. */
 import { SkepError } from '../base/core/errors.ts';
 import { someOf } from '../base/core/text.ts';
 import { didYouMean } from '../base/core/words.ts';
 import { lrpNameOf } from '../model/application-names.ts';
 
-/** If several things have one name, the earlier kind is meant. `KIND:NAME` chooses another. */
+/** In order of precedence when resources share a name. `KIND:NAME` selects a kind explicitly. */
 export const nameKinds = ['lrp', 'task', 'schedule', 'host', 'app', 'volume', 'route'] as const;
 export type NameKind = (typeof nameKinds)[number];
 
 export interface Named {
   readonly kind: NameKind;
-  /** The whole name: `shop_web`, `shop/data`, `shop.example.com/api`. */
+  /** The full name, such as `shop_web`, `shop/data` or `shop.example.com/api`. */
   readonly name: string;
   /** Filters by instance index. */
   readonly index?: number | undefined;
-  /** The LRPs that mount a volume, or answer for a route. */
+  /** The LRPs that mount the volume or serve the route. */
   readonly lrps?: readonly string[] | undefined;
-  /** A host that is lost, or drained and off. */
+  /** Set for a host that is lost, or drained and offline. */
   readonly isAway?: boolean | undefined;
 }
 
 export interface NameQuestion {
   /** Default: all. */
   readonly kinds?: readonly NameKind[] | undefined;
-  /** Its services, schedules and volumes need only their short names. */
+  /** Allows short names for this application's services, schedules and volumes. */
   readonly application?: string | undefined;
-  /** The beginning of a name is not enough, as for every change. */
+  /** Disables prefix matching. Set for every command that changes something. */
   readonly isWhole?: boolean | undefined;
-  /** What the error calls the thing that is missing. Default: the word of its kind. */
+  /** The noun for the not-found error. Defaults to the name of the kind. */
   readonly noun?: string | undefined;
 }
 
@@ -53,8 +53,8 @@ export function partsOfName(typed: string) {
 const listedMax = 10;
 
 /**
- * A whole name counts first, then a short one, then the only name that begins so. Throws `InvalidRequest` when several
- * begin so, and `ResourceNotFound` with the nearest name when none fits.
+ * Resolves a full name first, then a short name, then a unique prefix. Throws `InvalidRequest` for an ambiguous prefix,
+ * and `ResourceNotFound` with a suggestion if nothing matches.
  */
 export function meaningOf(typed: string, known: readonly Named[], question: NameQuestion = {}): Named {
   const { application, isWhole, kinds: allowed = nameKinds } = question;
@@ -89,7 +89,7 @@ export function meaningOf(typed: string, known: readonly Named[], question: Name
   );
 }
 
-/** Outside the directory of an application, people still type the short names of its services and volumes. */
+/** Suggests full names, because users type short names even outside an application's directory. */
 function nearHint(name: string, known: readonly Named[]): string | undefined {
   const names = known.map((one) => one.name);
   const whole = names.filter((one) => one.endsWith(`_${name}`) || one.endsWith(`/${name}`));
@@ -97,7 +97,7 @@ function nearHint(name: string, known: readonly Named[]): string | undefined {
   return `include the application in the name: ${someOf(whole.sort(), listedMax)}`;
 }
 
-/** The same among the names of one kind. */
+/** Like `meaningOf`, for names of a single kind. */
 export const nameAmong = (kind: NameKind, typed: string, known: readonly string[], noun?: string): string =>
   meaningOf(
     typed,

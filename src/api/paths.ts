@@ -8,18 +8,18 @@ export interface Path {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly path: string;
   readonly right: Right;
-  /** Absent: the route is closed to users for one application. */
+  /** If omitted, application users cannot call the route. */
   readonly limit?: Limit;
-  /** Only Skep's own hosts and commands should call it. Absent: it is public, and a release promises to keep it. */
+  /** Only Skep's own hosts and CLI should call the route. All other routes are public and stable across releases. */
   readonly isInternal?: true;
 }
 
 /**
- * How a route keeps a user for one application to that application. Below `/v1/applications/` and `/v1/volumes/`, the
- * path must name it.
- *
- * `caller`: the route is only about who asks. `narrowed`: the handler gets a state that has nothing of others.
- * `checked`: the handler gets the whole state, and itself keeps to `call.caller.application`.
+ * How a route restricts an application user to their application. Paths under `/v1/applications/` and `/v1/volumes/`
+ * must name that application.
+ * `caller`: the route concerns only the caller.
+ * `narrowed`: the handler gets state filtered to the application.
+ * `checked`: the handler gets the full state and enforces `call.caller.application` itself.
  */
 export type Limit = 'caller' | 'narrowed' | 'checked';
 
@@ -86,14 +86,14 @@ export const paths = {
   restoreVolume: { method: 'POST', path: '/v1/volumes/:domain/:name/restore', right: 'change' },
   listApplications: { method: 'GET', path: '/v1/applications', right: 'read', limit: 'narrowed' },
   getApplication: { method: 'GET', path: '/v1/applications/:name', right: 'read', limit: 'narrowed' },
-  // It holds the values of variables and the hashes of passwords.
+  // Requires `change` because the spec contains variable values and password hashes.
   getApplicationSpec: {
     method: 'GET',
     path: '/v1/applications/:name/spec',
     right: 'change',
     limit: 'narrowed',
   },
-  // A plan tells whether a guessed value of a secret is right.
+  // Requires `change` because a plan reveals whether a guessed secret value is correct.
   planApplication: { method: 'POST', path: '/v1/applications/:name/plan', right: 'change', limit: 'checked' },
   applyApplication: {
     method: 'POST',
@@ -148,13 +148,13 @@ export const paths = {
   runSchedule: { method: 'POST', path: '/v1/schedules/:name/runs', right: 'change' },
   removeSchedule: { method: 'DELETE', path: '/v1/schedules/:name', right: 'change' },
   surveyEngines: { method: 'POST', path: '/v1/engine-survey', right: 'change', isInternal: true },
-  // It reaches into a container. The handler asks for `change` too.
+  // Requires `console` because it reads from a container. The handler also requires `change`.
   importSecret: { method: 'POST', path: '/v1/secrets/:name/import', right: 'console', isInternal: true },
   listSecrets: { method: 'GET', path: '/v1/secrets', right: 'read', limit: 'narrowed' },
   getSecret: { method: 'GET', path: '/v1/secrets/:name', right: 'read' },
   setSecret: { method: 'PUT', path: '/v1/secrets/:name', right: 'change' },
   removeSecret: { method: 'DELETE', path: '/v1/secrets/:name', right: 'change' },
-  // People write passwords into files of settings, too.
+  // Requires `change` because configuration files may contain passwords.
   readFile: { method: 'GET', path: '/v1/files/:name', right: 'change' },
   listVolumes: { method: 'GET', path: '/v1/volumes', right: 'read', limit: 'narrowed' },
   listVolumeSets: { method: 'GET', path: '/v1/volumes/:domain/:name/sets', right: 'read' },
@@ -207,7 +207,7 @@ export const paths = {
   removeRoute: { method: 'DELETE', path: '/v1/routes', right: 'change' },
   checkRoute: { method: 'GET', path: '/v1/routes/check', right: 'change', isInternal: true },
   traceRoute: { method: 'GET', path: '/v1/routes/trace', right: 'read' },
-  // Edge hosts get the keys of all routes.
+  // Requires `admin` because edge hosts receive the keys of all routes.
   setEdge: { method: 'PATCH', path: '/v1/edge', right: 'admin' },
   upsertDomain: { method: 'PUT', path: '/v1/domains/:name', right: 'change' },
   listDomains: { method: 'GET', path: '/v1/domains', right: 'read' },
@@ -227,14 +227,14 @@ export const paths = {
   getHttpsSettings: { method: 'GET', path: '/v1/https/settings', right: 'read' },
   setHttpsSettings: { method: 'PATCH', path: '/v1/https/settings', right: 'admin' },
   listAlerts: { method: 'GET', path: '/v1/alerts', right: 'read' },
-  // A channel makes a server call an address.
+  // Requires `admin` because a channel makes a server connect to an arbitrary address.
   addAlertChannel: { method: 'POST', path: '/v1/alerts/channels', right: 'admin' },
   testAlertChannel: { method: 'POST', path: '/v1/alerts/channels/:name/test', right: 'admin' },
   removeAlertChannel: { method: 'DELETE', path: '/v1/alerts/channels/:name', right: 'admin' },
   muteAlerts: { method: 'POST', path: '/v1/alerts/mutes', right: 'change' },
   unmuteAlerts: { method: 'DELETE', path: '/v1/alerts/mutes', right: 'change' },
   listFollows: { method: 'GET', path: '/v1/follows', right: 'read', limit: 'narrowed' },
-  // These two make a server call an address.
+  // These two require `admin` because they make a server connect to an arbitrary address.
   scanGitHost: { method: 'POST', path: '/v1/follows/host-keys', right: 'admin' },
   setFollow: { method: 'PUT', path: '/v1/applications/:name/follow', right: 'admin' },
   planFollow: {
@@ -257,7 +257,7 @@ export const paths = {
   },
   removeFollow: { method: 'DELETE', path: '/v1/applications/:name/follow', right: 'admin' },
   listSinks: { method: 'GET', path: '/v1/sinks', right: 'read' },
-  // A sink makes every cell send logs to an address.
+  // Requires `admin` because a sink makes every host send logs to an arbitrary address.
   addSink: { method: 'POST', path: '/v1/sinks', right: 'admin' },
   testSink: { method: 'POST', path: '/v1/sinks/:name/test', right: 'admin' },
   removeSink: { method: 'DELETE', path: '/v1/sinks/:name', right: 'admin' },
@@ -344,25 +344,25 @@ export const socketPaths = {
   volumeDownload: '/v1/volume-download',
 } as const;
 
-/** Header of an answer that may be old. Its value says why, percent-encoded. */
+/** Marks a response that may be stale. The value is the percent-encoded reason. */
 export const staleHeader = 'skep-stale';
 
 /** Header with the trust epoch of the cluster, once it is above 0. A client with an older certificate renews it. */
 export const trustHeader = 'skep-trust';
 
-/** Header with the addresses of all servers, separated by commas. Users get it, and their contexts learn from it. */
+/** Header with the comma-separated addresses of all servers. Clients use it to update their contexts. */
 export const serversHeader = 'skep-servers';
 
-/** Header with the id of a request. A client may send it, and every answer has it. */
+/** Header with the request ID. Optional in requests, and present in every response. */
 export const requestIdHeader = 'skep-request-id';
 
-/** Header with the ticket that proves the user on the local socket. */
+/** Header with the ticket that authenticates a user on the local socket. */
 export const ticketHeader = 'skep-ticket';
 
 /** Metrics for Prometheus. */
 export const metricsPath = '/metrics';
 
-/** Sends a new backup as bytes. If it fails, the last line is missing or says why. */
+/** Streams a new backup. On failure, the last line is missing or contains the error. */
 export const backupPath = '/v1/backup';
 export const backupMime = 'application/x-skep-backup';
 

@@ -1,4 +1,7 @@
-/** The id of a request: Diego's trace id. Logs and events name it, on every host that the request touches. */
+/**
+ * Request IDs, the equivalent of Diego's trace IDs. They appear in logs and events on every host that a request
+ * reaches.
+ */
 import { SkepError } from '../base/core/errors.ts';
 
 const requestIdMaxChars = 64;

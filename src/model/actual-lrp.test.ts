@@ -37,7 +37,7 @@ const running = next(start(claimed, report(alpha), 3));
 const crashed: ActualLrp = next(crash({ ...running, crashCount: 2 }, alpha, 'boom', 4));
 const refusal = { message: 'insufficient resources: memory', cells: 1, counts: { memory: 1 } };
 
-describe('the states of an instance', () => {
+describe('instance state transitions', () => {
   it.each([
     ['UNCLAIMED → CLAIMED', claim(unclaimed, alpha, 9), 'CLAIMED'],
     ['CLAIMED → CLAIMED by the same key is no change', claim(claimed, alpha, 9), 'unchanged'],
@@ -72,7 +72,7 @@ describe('the states of an instance', () => {
     expect(outcome(move)).toBe(expected);
   });
 
-  it('every record that a verb makes is one that the store accepts', () => {
+  it('every transition produces a record that passes the schema', () => {
     const records = [
       unclaimed,
       claimed,
@@ -90,7 +90,7 @@ describe('the states of an instance', () => {
     expect(next(claim(failed, alpha, 3)).placementError).toBeUndefined();
   });
 
-  it('the same placement error again is no change, whenever it is found', () => {
+  it('repeating a placement error later is a no-op', () => {
     const failed = next(failPlacement(unclaimed, refusal, 2));
     expect(outcome(failPlacement(failed, { ...refusal }, 50))).toBe('unchanged');
   });
@@ -105,7 +105,7 @@ describe('the states of an instance', () => {
     ]);
   });
 
-  it('[diego 120] a crash keeps its reason over the restart and drops the container', () => {
+  it('[diego 120] a crash clears the container fields, and its reason survives the restart', () => {
     const again = next(crash(running, alpha, 'Exited with status 17', 10));
     expect(again).toMatchObject({ crashReason: 'Exited with status 17', routable: false });
     expect([again.instanceGuid, again.cellId, again.netInfo, again.containerId]).toEqual(
@@ -116,23 +116,23 @@ describe('the states of an instance', () => {
     );
   });
 
-  it('[diego 142] a reason above 1,024 characters is cut and says so', () => {
+  it('[diego 142] truncates a reason to 1,024 characters and marks it as truncated', () => {
     const reason = next(crash(running, alpha, 'x'.repeat(5_000), 10)).crashReason ?? '';
     expect([reason.length, reason.endsWith('(truncated)')]).toEqual([1_024, true]);
   });
 
-  it('[diego 159] a change of readiness is a change, and keeps the time of the start', () => {
+  it('[diego 159] a readiness change updates the record but keeps the start time', () => {
     const move = start(running, { ...report(alpha), routable: false, checkOutput: 'refused' }, 50);
     expect(next(move)).toMatchObject({ routable: false, since: 3, checkOutput: 'refused', updatedAt: 50 });
     expect(next(start(next(move), report(alpha), 60)).checkOutput).toBeUndefined();
   });
 
-  it('restarts that the cell did by itself show in the count and the time', () => {
+  it('local restarts reported by the cell update the crash count and start time', () => {
     const restarted = next(start(running, { ...report(alpha), crashCount: 2, crashReason: 'offline' }, 70));
     expect(restarted).toMatchObject({ crashCount: 2, crashReason: 'offline', since: 70 });
   });
 
-  it('retiring twice changes nothing, and a retired instance is still claimed', () => {
+  it('retiring is idempotent and leaves the instance RUNNING', () => {
     const retiring = next(retire(running, { code: 'scaled', count: 1 }, 20));
     expect(retiring.state).toBe('RUNNING');
     expect(retiring.retire).toEqual({
@@ -152,8 +152,8 @@ describe('the states of an instance', () => {
   });
 });
 
-describe('a home', () => {
-  it('is remembered by sticky indexes only, and outlives claims, crashes and stops', () => {
+describe('home cell', () => {
+  it('is recorded only for sticky instances, and survives crashes and stops', () => {
     const fresh = newActualLrp({ guid: 'web' as ProcessGuid, index: 0, domain: 'default' }, 0, 'epoch');
     expect(next(claim(fresh, alpha, 1))).not.toHaveProperty('home');
     const claimed = next(claim(fresh, alpha, 1, { sticky: true }));
@@ -167,17 +167,17 @@ describe('a home', () => {
   });
 });
 
-describe('why it crashed, as data', () => {
+describe('structured crash cause', () => {
   const later = { code: 'of-a-later-release', status: 3, said: 'x'.repeat(2_000) };
 
-  it('is kept, with text no longer than a reason and codes that this release does not know', () => {
+  it('is stored even with an unknown code, with its text truncated like a reason', () => {
     const told = next(crash(running, alpha, 'boom', 5, later));
     expect(told.crashCause).toMatchObject({ code: later.code, status: 3 });
     expect(told.crashCause?.said).toHaveLength(1_024);
     expect(actualLrpSchema.parse(told)).toEqual(told);
   });
 
-  it('goes with its reason when an older cell tells another crash without it', () => {
+  it('is cleared when an older cell reports a new crash without a cause', () => {
     const told = next(crash(running, alpha, 'boom', 5, later));
     const again = { ...running, crashCause: told.crashCause };
     expect(next(crash(again, alpha, 'other', 6))).not.toHaveProperty('crashCause');

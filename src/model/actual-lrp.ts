@@ -1,6 +1,6 @@
 /**
- * One instance of an LRP, and how its state may change. Each function takes the record that was read. It returns the
- * next record, or a refusal that is named as in Diego.
+ * An LRP instance and its state transitions. Each function takes the current record and returns the next one, or a
+ * rejection named after Diego's error.
  */
 import { z } from 'zod';
 import { type CrashCause, crashCauseSchema, recordedCause, wentDownWithHost } from './crash-cause.ts';
@@ -28,21 +28,21 @@ export const actualStates = ['UNCLAIMED', 'CLAIMED', 'RUNNING', 'CRASHED', 'COMP
 export type ActualState = (typeof actualStates)[number];
 
 /**
- * `ORDINARY`: the instance that counts. `SUSPECT`: its cell is lost, and it is kept until its replacement runs.
- * `EVACUATING`: a drain or an update replaces it, and it runs until its replacement runs. Each has its own key.
+ * `ORDINARY`: the current instance. `SUSPECT`: its cell is lost. `EVACUATING`: a drain or update is replacing it. The
+ * last two are kept until the replacement is running. Each presence has its own store key.
  */
 export const presences = ['ORDINARY', 'SUSPECT', 'EVACUATING'] as const;
 export type Presence = (typeof presences)[number];
 
 export const netInfoSchema = z.object({
-  /** Where others reach the host ports. */
+  /** Address at which the host ports are reachable. */
   address: z.string(),
-  /** Only in a mesh: where people outside it reach the host ports. */
+  /** Address of the host ports for clients outside the mesh. Only set in a mesh. */
   outerAddress: z.string().max(64).optional(),
   /** The container's own address. */
   instanceAddress: z.string(),
   ports: z.array(z.object({ containerPort: z.number().int(), hostPort: z.number().int() })),
-  /** Ports that only hosts of the cluster reach, at these ports of the host. */
+  /** Port mappings that are only reachable from cluster hosts. */
   exposed: z
     .array(
       z.object({ containerPort: z.number().int(), hostPort: z.number().int(), protocol: protocolSchema }),
@@ -51,23 +51,23 @@ export const netInfoSchema = z.object({
 });
 export type NetInfo = Readonly<z.infer<typeof netInfoSchema>>;
 
-/** Why the auction found no place. It is kept in the record, so that every server can tell. */
+/** Why scheduling failed. Stored in the record so that any server can report it. */
 export const refusalSchema = z.object({
   message: z.string(),
-  /** The same for programs. Absent when an older release wrote it. */
+  /** Machine-readable cause. Omitted in records from older releases. */
   cause: refusalCauseSchema.optional(),
-  /** How many cells there were, and how many of them each filter ruled out. */
+  /** Total number of hosts. `counts` has the number that each filter ruled out. */
   cells: z.number().int(),
   counts: z.record(z.string(), z.number().int()),
   nearest: z
     .object({
       cellId: cellIdSchema,
       lacks: z.string(),
-      /** How much it has too little. Absent: nothing, or an older release wrote it. */
+      /** Resource shortfall. Omitted if there is none, and in records from older releases. */
       missing: z.object({ diskMb: z.number().optional(), memoryMb: z.number().optional() }).optional(),
     })
     .optional(),
-  /** The smallest change with which it would find a place. */
+  /** The smallest change that would allow it to be scheduled. */
   change: z.string().optional(),
 });
 export type Refusal = Readonly<z.infer<typeof refusalSchema>>;
@@ -133,9 +133,9 @@ export const actualLrpSchema = z.object({
     .object({
       reason: z.string(),
       since: z.number(),
-      /** The reason for programs. Absent when an older release wrote it. */
+      /** Machine-readable reason. Omitted in records from older releases. */
       cause: moveCauseSchema.optional(),
-      /** When the event log said that the cell did not stop it in time. */
+      /** When the host's failure to stop it in time was recorded in the event log. */
       overdueAt: z.number().optional(),
     })
     .optional(),
@@ -158,7 +158,7 @@ export type ActualRefusal =
   | 'ActualLRPCannotBeRemoved'
   | 'ActualLRPCannotBeUnclaimed';
 
-/** The next record, or why there is none. With `changed: false` nothing needs to be written. */
+/** The next record, or why the transition was rejected. With `changed: false`, no write is needed. */
 export type ActualMove =
   | { readonly ok: true; readonly changed: boolean; readonly next: ActualLrp }
   | { readonly ok: false; readonly refusal: ActualRefusal };
@@ -172,22 +172,22 @@ type Reported = 'routable' | 'checkOutput' | 'crashReason' | 'crashCause' | 'end
 export interface StartReport extends InstanceKey, Pick<ActualLrp, Reported> {
   readonly netInfo: NetInfo;
   readonly containerId: string;
-  /** Restarts that the cell made by itself while it reached no server. */
+  /** Includes restarts that the cell performed locally while no server was reachable. */
   readonly crashCount?: number | undefined;
   readonly imageFolders?: ImageDirectories | undefined;
 }
 
-/** What the brain knows when it claims an instance for a cell. */
+/** Options that the brain passes when it claims an instance for a cell. */
 export interface ClaimTerms {
   /** The instance keeps the cell as its home. */
   readonly sticky?: boolean | undefined;
-  /** The mark of the restart or update in progress for its LRP. */
+  /** Identifies the LRP's restart or update in progress. */
   readonly rollout?: string | undefined;
-  /** The number of the definition that it is to run. */
+  /** The definition number to run. */
   readonly definition?: number;
 }
 
-/** A record for an index that has none yet. */
+/** Creates the initial, UNCLAIMED record for an index. */
 export function newActualLrp(
   key: { readonly guid: ProcessGuid; readonly index: number; readonly domain: string },
   now: Millis,
@@ -230,30 +230,30 @@ const ofOneContainer = [
   'placementError',
 ] as const;
 
-/** Removes what belongs to one container: none of it outlives the claim. */
+/** Removes the container-specific fields, which must not outlive the claim. */
 function withoutContainer(lrp: ActualLrp): ActualLrp {
-  // The usual case when it is claimed: there is nothing to remove.
+  // Fast path: a claim usually has nothing to remove.
   if (!lrp.routable && ofOneContainer.every((field) => lrp[field] === undefined)) return lrp;
   const { instanceGuid, cellId, netInfo, containerId, checkOutput, turnedAwayAt, ...more } = lrp;
   const { retire, placementError, endedSidecars, ...rest } = more;
   return { ...rest, routable: false };
 }
 
-/** UNCLAIMED → CLAIMED for a cell. The same claim again changes nothing. */
+/** UNCLAIMED → CLAIMED for a cell. Repeating the same claim is a no-op. */
 export function claim(lrp: ActualLrp, key: InstanceKey, now: Millis, terms: ClaimTerms = {}): ActualMove {
   if (lrp.state === 'CLAIMED' && ownedBy(lrp, key)) return { ok: true, changed: false, next: lrp };
   if (lrp.state !== 'UNCLAIMED') return refused('ActualLRPCannotBeClaimed');
   const { sticky = false, rollout, definition = 1 } = terms;
   const home = sticky ? { home: key.cellId } : {};
-  // A restart or update judges by the crashes since it began.
+  // A restart or update only considers crashes since it began.
   const by = rollout === undefined || rollout === lrp.rollout ? {} : { rollout, crashCount: 0 };
   const fresh = withDefinition(withoutContainer(lrp), definition);
   return moved(fresh, { state: 'CLAIMED', ...key, ...home, ...by, since: now }, now);
 }
 
 /**
- * Another definition begins without the crashes of the one before. Only numbers above 1 are written, so a record without
- * one is like that of the first release.
+ * Switches to another definition and resets the crash history. Definition 1 is omitted, so such records keep the format
+ * of the first release.
  */
 export function withDefinition(lrp: ActualLrp, number: number): ActualLrp {
   if ((lrp.definition ?? 1) === number) return lrp;
@@ -263,8 +263,8 @@ export function withDefinition(lrp: ActualLrp, number: number): ActualLrp {
 }
 
 /**
- * CLAIMED → RUNNING, or news about a RUNNING instance. Only the instance that holds the claim may start. This is
- * stricter than Diego, where any container may take over a CLAIMED index.
+ * CLAIMED → RUNNING, or a status update for a RUNNING instance. Only the claim holder may start. This is stricter than
+ * Diego, where any container may take over a CLAIMED index.
  */
 export function start(lrp: ActualLrp, report: StartReport, now: Millis): ActualMove {
   if (!ownedBy(lrp, report) || (lrp.state !== 'CLAIMED' && lrp.state !== 'RUNNING')) {
@@ -291,20 +291,20 @@ export function start(lrp: ActualLrp, report: StartReport, now: Millis): ActualM
   return !restarted && sameRecord(lrp, next) ? { ok: true, changed: false, next: lrp } : moved(next, {}, now);
 }
 
-/** An older cell sends no cause. Then the cause of the crash before must not stay beside the new reason. */
+/** Older cells send no cause, so drop the previous crash's cause to avoid pairing it with the new reason. */
 function withReason(lrp: ActualLrp, reason: string, cause: CrashCause | undefined): ActualLrp {
   const { crashCause: _old, ...rest } = lrp;
   return { ...rest, crashReason: clipReason(reason), ...recordedCause(cause) };
 }
 
-/** Compares two records without regard to the order of their fields. */
+/** Compares two records, ignoring field order. */
 function sameRecord(a: ActualLrp, b: ActualLrp): boolean {
   const sorted = (lrp: ActualLrp) => JSON.stringify(Object.entries(lrp).sort(([x], [y]) => (x < y ? -1 : 1)));
   return sorted(a) === sorted(b);
 }
 
 /**
- * The claimed instance ended by itself, or never started. It is UNCLAIMED at once, or first waits in CRASHED.
+ * Records that a claimed instance exited or failed to start. It becomes UNCLAIMED immediately, or backs off in CRASHED.
  */
 export function crash(
   lrp: ActualLrp,
@@ -327,14 +327,14 @@ export function crash(
   return moved(updated, { state, crashCount, crashes, ...pause, since: now }, now);
 }
 
-/** CLAIMED, RUNNING or CRASHED → UNCLAIMED: it needs a place again. */
+/** CLAIMED, RUNNING or CRASHED → UNCLAIMED, so that the instance is rescheduled. */
 export function unclaim(lrp: ActualLrp, now: Millis): ActualMove {
   if (lrp.state === 'UNCLAIMED') return refused('ActualLRPCannotBeUnclaimed');
   const { rollout: _old, pauseMs: _over, ...rest } = withoutContainer(lrp);
   return moved(rest, { state: 'UNCLAIMED', since: now }, now);
 }
 
-/** The next record of a sticky instance that was told to stop and has stopped: new, but with its home. */
+/** Resets the record of a sticky instance after a requested stop, keeping its home. */
 export function awaitingHome(lrp: ActualLrp, now: Millis): ActualLrp {
   const { guid, index, domain, home, imageData, completed, epoch, definition = 1 } = lrp;
   const fresh = withDefinition(newActualLrp({ guid, index, domain }, now, epoch), definition);
@@ -348,9 +348,9 @@ export function awaitingHome(lrp: ActualLrp, now: Millis): ActualLrp {
 }
 
 /**
- * Notes why an UNCLAIMED instance has no place. The same reason again changes nothing.
+ * Records why an UNCLAIMED instance could not be placed. Repeating the same reason is a no-op.
  *
- * @param definition the number of the definition that found none
+ * @param definition the number of the definition that could not be placed
  */
 export function failPlacement(
   lrp: ActualLrp,
@@ -365,15 +365,15 @@ export function failPlacement(
   return moved(tried, { placementError: { ...refusal, message: clipReason(refusal.message) } }, now);
 }
 
-/** Asks the cell to stop the instance. Asking twice changes nothing. */
+/** Requests that the cell stop the instance. Idempotent. */
 export function retire(lrp: ActualLrp, cause: MoveCause, now: Millis): ActualMove {
   if (lrp.retire !== undefined) return { ok: true, changed: false, next: lrp };
   return moved(lrp, { retire: { reason: moveText(cause), since: now, cause } }, now);
 }
 
 /**
- * Notes that the cell did not stop the instance in time. The changed record also reaches the cell, which is so asked
- * again.
+ * Records that the cell did not stop the instance in time. The update also reaches the cell, which repeats the stop
+ * request.
  */
 export function markOverdue(lrp: ActualLrp, now: Millis): ActualMove {
   if (lrp.retire === undefined || lrp.retire.overdueAt !== undefined) {
@@ -382,7 +382,7 @@ export function markOverdue(lrp: ActualLrp, now: Millis): ActualMove {
   return moved(lrp, { retire: { ...lrp.retire, overdueAt: now } }, now);
 }
 
-/** Tells clients to send nothing more to the instance, because it stops soon. */
+/** Stops routing new traffic to an instance that is about to stop. */
 export function turnAway(lrp: ActualLrp, now: Millis): ActualMove {
   return moved(lrp, { routable: false, turnedAwayAt: now }, now);
 }
@@ -391,20 +391,20 @@ export function withPreparation(lrp: ActualLrp, preparation: Preparation, now: M
   return { ...lrp, preparation, updatedAt: now, modificationIndex: lrp.modificationIndex + 1 };
 }
 
-/** It need not stop after all, so clients may use it again. */
+/** Restores traffic to an instance that no longer needs to stop. */
 export function welcomeBack(lrp: ActualLrp, now: Millis): ActualLrp {
   const { turnedAwayAt, preparation: _preparation, ...rest } = withPresence(lrp, 'ORDINARY', now);
   return turnedAwayAt === undefined ? rest : { ...rest, routable: true };
 }
 
-/** A running instance belongs to its cell from now on. If it did so before, it does not any more. */
+/** Toggles whether a running instance is pinned to its cell. */
 export function bind(lrp: ActualLrp, now: Millis): ActualLrp {
   const { home, ...rest } = lrp;
   const next = home === undefined && lrp.cellId !== undefined ? { ...lrp, home: lrp.cellId } : rest;
   return { ...next, updatedAt: now, modificationIndex: lrp.modificationIndex + 1 };
 }
 
-/** The same instance with another presence, because its cell was lost or came back. */
+/** Changes an instance's presence, for example when its cell is lost or reconnects. */
 export function withPresence(lrp: ActualLrp, presence: Presence, now: Millis): ActualLrp {
   return { ...lrp, presence, updatedAt: now, modificationIndex: lrp.modificationIndex + 1 };
 }

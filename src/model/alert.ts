@@ -1,4 +1,4 @@
-/** The records of alerts: channels, mutes, and which channel has got which message. */
+/** Alert records: channels, mutes and the delivery state of each message. */
 import { z } from 'zod';
 import { guidSchema } from './ids.ts';
 
@@ -7,18 +7,18 @@ export const mutesMax = 100;
 
 const severitySchema = z.enum(['error', 'warning']);
 
-/** Its URL, password and signing key are sealed under another key of the store. */
+/** The channel's URL, password and signing key are encrypted and stored in a separate record. */
 export const alertChannelSchema = z.object({
   v: z.literal(1),
   name: guidSchema,
-  /** A channel that is removed and added again gets another one. */
+  /** Changes when a channel is removed and added again. */
   id: z.string(),
   kind: z.enum(['webhook', 'ntfy', 'slack', 'telegram', 'gotify', 'mail', 'heartbeat']),
-  /** The address without token and password. */
+  /** The address, without its token or password. */
   shown: z.string(),
-  /** It gets only alerts about these. Empty: all, also those about the cluster. */
+  /** Limits alerts to these applications. If empty, the channel receives all alerts, including cluster alerts. */
   applications: z.array(z.string()),
-  /** The lowest severity that it gets. */
+  /** Minimum severity to send. */
   severity: severitySchema,
   addedAt: z.number(),
   addedBy: z.string(),
@@ -26,7 +26,9 @@ export const alertChannelSchema = z.object({
 export type AlertChannel = z.infer<typeof alertChannelSchema>;
 
 export const muteSchema = z.object({
-  /** An application, the subject of a problem (an LRP, a host, a volume) or a problem's code. Absent: everything. */
+  /**
+   * An application, a problem's subject (a service, host or volume) or a problem code. If omitted, everything is muted.
+   */
   target: z.string().optional(),
   at: z.number(),
   until: z.number(),
@@ -37,7 +39,7 @@ export type Mute = z.infer<typeof muteSchema>;
 
 export const alertMutesSchema = z.object({ v: z.literal(1), mutes: z.array(muteSchema) });
 
-/** What an alert says. It never holds lines of a log. */
+/** The content of an alert. Never includes log lines. */
 export const alertFactsSchema = z.object({
   code: z.string(),
   subject: z.string().optional(),
@@ -51,36 +53,36 @@ export const alertFactsSchema = z.object({
 });
 export type AlertFacts = z.infer<typeof alertFactsSchema>;
 
-/** A problem that has lasted long enough for a message. */
+/** A problem that has lasted long enough to trigger a notification. */
 const alertSchema = alertFactsSchema.extend({
   key: z.string(),
-  /** Of its message. It is stored before the message leaves, so the next leader uses the same. */
+  /** Message ID. Stored before sending, so that a new leader reuses it. */
   id: z.string(),
-  /** Its end is worth no message. */
+  /** Whether this is a one-off event, which needs no resolution message. */
   isEvent: z.boolean(),
-  /** It is over. The record stays for a while, to show whether it flaps. */
+  /** Whether the problem is resolved. The record is retained for a while to detect flapping. */
   isOver: z.boolean(),
-  /** It is over when it has been away for so long. This grows when it flaps. */
+  /** How long the problem must stay clear to be resolved. Increases if it flaps. */
   calmMs: z.number(),
-  /** The outages that its messages have named. Another one is worth another message. */
+  /** Outages already reported. A new outage triggers another message. */
   outages: z.array(z.string()).optional(),
-  /** By the id of a channel. `due`: it waits for the message. `ending`: it waits for the message that resolves it. */
+  /** Delivery state by channel ID. `due`: the alert is pending. `ending`: the resolution message is pending. */
   channels: z.record(z.string(), z.enum(['due', 'sent', 'ending'])),
 });
 export type Alert = z.infer<typeof alertSchema>;
 
 export const channelHealthSchema = z.object({
-  /** Of a heartbeat: when it began to work. */
+  /** For a heartbeat, when it started succeeding. */
   sentAt: z.number().optional(),
   failure: z.object({ since: z.number(), reason: z.string() }).optional(),
 });
 export type ChannelHealth = z.infer<typeof channelHealthSchema>;
 
-/** One record for all, so that a storm costs a few writes. */
+/** All alerts share one record, so an alert storm costs only a few writes. */
 export const alertStateSchema = z.object({
   v: z.literal(1),
   alerts: z.array(alertSchema),
-  /** By the id of a channel. */
+  /** Keyed by channel ID. */
   health: z.record(z.string(), channelHealthSchema),
 });
 export type AlertState = z.infer<typeof alertStateSchema>;

@@ -1,6 +1,6 @@
-/** Names and limits of applications. Apart from the schemas, which the CLI does not load. */
+/** Application names and limits. Kept separate from the schemas, which the CLI does not load. */
 
-/** Service `db` of `shop` is the LRP `shop_db`. The name of an LRP has no dots, so they become "-". */
+/** Service `db` of `shop` is the LRP `shop_db`. LRP names cannot contain dots, so they become "-". */
 export const lrpNameOf = (application: string, service: string): string =>
   `${application}_${service.replaceAll('.', '-')}`;
 
@@ -18,7 +18,7 @@ export const serviceNamesOf = ({
   ...(lrp.sidecars ?? []).flatMap((sidecar) => (sidecar.after === undefined ? [] : sidecar.name)),
 ];
 
-/** A name for a volume or a file out of a path: `./conf/my app` gives `conf-my-app`. */
+/** Derives a volume or file name from a path: `./conf/my app` becomes `conf-my-app`. */
 export function slugOf(path: string): string {
   const slug = path
     .split(/[^\w.]+/)
@@ -28,7 +28,7 @@ export function slugOf(path: string): string {
   return slug.slice(-56).replace(/^[._-]+/, '') || 'folder';
 }
 
-/** It depends only on the service and the path, so that the next `skep up` finds the volume again. */
+/** The name depends only on the service and path, so the next `skep up` reuses the volume. */
 export const unnamedVolumeOf = (service: string, path: string): string =>
   `${slugOf(service)}-${slugOf(path)}`;
 
@@ -38,7 +38,7 @@ export const applicationLimits = {
   routes: 200,
   /** Secrets and files together. */
   secrets: 1_000,
-  /** All secrets and files together. One of them may have `secretMaxBytes`. */
+  /** Total size of all secrets and files. Each is also limited to `secretMaxBytes`. */
   contentBytes: 4 * 1_024 * 1_024,
   /** Everything else, as JSON. */
   specBytes: 1_024 * 1_024,

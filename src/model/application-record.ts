@@ -1,6 +1,6 @@
 /**
- * What the cluster keeps of an application. The record of the application is small and holds all progress, so any leader
- * continues with it. Each revision has a record of its own, which no replica holds.
+ * The stored state of an application. The application record is small and tracks all progress, so any leader can resume
+ * from it. Each revision has its own record, which replicas do not cache.
  */
 
 import { z } from 'zod';
@@ -15,7 +15,7 @@ export const revisionSchema = z.object({
   ...applicationShape,
   v: z.literal(1),
   number: revisionNumberSchema,
-  /** The version that has the value of each secret and file. The services name versions with the same values. */
+  /** The version holding the value of each secret and file. Services refer to versions with the same values. */
   secrets: z.array(
     z.object({
       kind: secretKindSchema,
@@ -24,7 +24,7 @@ export const revisionSchema = z.object({
       external: z.boolean().optional(),
     }),
   ),
-  /** By LRP: the exact image. */
+  /** Image digest of each service. */
   digests: z.record(z.string(), z.string()),
 });
 export type Revision = Readonly<z.infer<typeof revisionSchema>>;
@@ -33,15 +33,15 @@ export const applyStepSchema = z.object({
   kind: z.enum(['service', 'route']),
   /** The name of the service in the file, or the name of the route. */
   name: z.string(),
-  /** `keep`: nothing changes, but it must be healthy. `repeat`: a one-shot service that did not complete runs again. */
+  /** `keep`: unchanged, but must be healthy. `repeat`: reruns a one-shot service that did not complete. */
   action: z.enum(['create', 'update', 'keep', 'repeat', 'remove']),
-  /** `skipped`: it was not touched, because something else failed. */
+  /** `skipped` means that it was not attempted because another step failed. */
   state: z.enum(['waiting', 'going', 'done', 'failed', 'skipped']),
-  /** `true`: it is removed before anything else happens, because a service needs its port, name or volume. */
+  /** Whether it is removed before all other steps, because a service needs its port, name or volume. */
   isFirst: z.boolean().optional(),
   /** When it began, in ms since 1970. */
   since: z.number().optional(),
-  /** The definition that the LRP is to run. */
+  /** The definition that the service should run. */
   definition: definitionNumberSchema.optional(),
   /** Why it failed or was skipped. */
   text: z.string().optional(),
@@ -50,20 +50,20 @@ export type Step = Readonly<z.infer<typeof applyStepSchema>>;
 
 /** The last `up`, `rollback` or `down`. */
 export const applySchema = z.object({
-  /** Drawn at random. */
+  /** Random ID. */
   id: z.string(),
   kind: z.enum(['up', 'rollback', 'down']),
   at: z.number(),
   by: z.string(),
-  /** Services come in the order of their dependencies. */
+  /** Services are listed in dependency order. */
   steps: z.array(applyStepSchema),
-  /** `true`: at the end of `down`, its history and its secrets are deleted. */
+  /** Whether to delete the application's history and secrets when `down` finishes. */
   forget: z.boolean().optional(),
-  /** `true`: its updates keep no snapshots of the volumes. It is removed at the end. */
+  /** Whether updates skip volume snapshots. Cleared when the operation ends. */
   noSnapshot: z.boolean().optional(),
   /** One-shot services that had completed in the backup being restored, and must not run again. */
   completed: z.array(z.object({ guid: processGuidSchema, at: z.number() })).optional(),
-  /** Absent: it is in progress. */
+  /** Omitted while in progress. */
   endedAt: z.number().optional(),
 });
 export type Apply = Readonly<z.infer<typeof applySchema>>;
@@ -73,17 +73,17 @@ export const revisionFactsSchema = z.object({
   at: z.number(),
   by: z.string(),
   message: z.string(),
-  /** The commit of a followed repository that it applies. */
+  /** The commit, if it was deployed from Git. */
   commit: z.string().optional(),
-  /** It returns to this earlier revision. */
+  /** The earlier revision that it rolls back to. */
   from: revisionNumberSchema.optional(),
-  /** What it changed, such as `web: image, env`. It names no values. */
+  /** Summary of changes, such as `web: image, env`. Never includes values. */
   changes: z.array(z.string()),
   /** It only added, changed or removed configurations for `skep task run`, so rollbacks skip it. */
   isForTasks: z.boolean().optional(),
-  /** `overtaken`: another command came before it had ended. Absent: it is in progress. */
+  /** `overtaken` means that another command superseded it. Omitted while in progress. */
   outcome: z.enum(['done', 'failed', 'overtaken']).optional(),
-  /** When it had been applied, and with which definition of each service. */
+  /** When the deployment finished, and the definition that each service ran. */
   ran: z
     .object({
       at: z.number(),
@@ -109,17 +109,17 @@ export type SpareHost = Readonly<z.infer<typeof spareHostSchema>>;
 export const applicationSchema = z.object({
   v: z.literal(1),
   name: applicationNameSchema,
-  /** The newest first. */
+  /** Newest first. */
   history: z.tuple([revisionFactsSchema], revisionFactsSchema),
-  /** Its services, with those that are not removed yet. `needs`: the services that this one depends on. */
+  /** Services, including those pending removal. `needs` lists each service's dependencies. */
   services: z.array(z.object({ name: z.string(), guid: processGuidSchema, needs: z.array(z.string()) })),
-  /** The names of its routes, with those that are not removed yet. */
+  /** Route names, including those pending removal. */
   routes: z.array(z.string()),
-  /** Its own secrets and files, each with the last revision that names it. */
+  /** The application's own secrets and files, each with the last revision that uses it. */
   secrets: z.array(
     z.object({ kind: secretKindSchema, name: secretNameSchema, revision: revisionNumberSchema }),
   ),
-  /** By volume: the digest of its directory when that filled it. */
+  /** Digest of the directory that each volume was populated from. */
   filled: z.record(z.string(), z.string()),
   /** The names of the middlewares in its newest revision. */
   middlewares: z.array(z.string()),

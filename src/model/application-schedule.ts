@@ -1,4 +1,7 @@
-/** A schedule as a service of an application has it. Its job is like that service, or runs inside it. */
+/**
+ * A schedule declared on an application's service. Its job uses the service's configuration, or runs inside an
+ * instance.
+ */
 
 import { z } from 'zod';
 import { lrpNameOf } from './application-names.ts';
@@ -17,13 +20,13 @@ export const serviceScheduleSchema = z.strictObject({
   /** The schedule is called `APPLICATION_SERVICE_NAME`. */
   name: guidSchema,
   ...timingShape,
-  /** No shell reads it. Absent: the command of the service. */
+  /** Runs without a shell. Defaults to the service's command. */
   command: commandSchema.optional(),
-  /** `true`: it runs inside a ready instance, which needs the right `console`. Otherwise in a new container. */
+  /** Runs the job inside a ready instance instead of a new container. Requires the `console` permission. */
   in: z.boolean().optional(),
-  /** With `in`: the sidecar in which it runs. Its name then stands for `SERVICE` in that of the schedule. */
+  /** With `in`, the sidecar to run in. Its name replaces `SERVICE` in the schedule name. */
   sidecar: sidecarNameSchema.optional(),
-  /** Absent: the user of the service. */
+  /** Defaults to the service's user. */
   user: z.string().min(1).max(128).optional(),
 });
 export type ServiceSchedule = z.infer<typeof serviceScheduleSchema>;
@@ -41,13 +44,13 @@ function specOf(
   const job = isInside
     ? { kind: 'in', service, ...(sidecar !== undefined && { sidecar }), ...process }
     : { kind: 'like', service, change: { action: { kind: 'run', ...process } } };
-  // The schema orders the fields as they are stored, so that equal schedules have equal texts.
+  // Parsing puts the fields in stored order, so equal schedules serialize identically.
   return specOfSchedule(scheduleSpecSchema.parse({ ...timing, job }));
 }
 
 export const scheduleNameOf = (guid: string, name: string): string => `${guid}_${name}`;
 
-/** What the name of the schedule begins with. */
+/** Returns the prefix of the schedule's name. */
 export const scheduleOwner = ({ guid, domain }: Service['lrp'], sidecar: string | undefined): string =>
   sidecar === undefined ? guid : lrpNameOf(domain, sidecar);
 
@@ -57,7 +60,7 @@ export const schedulesOf = ({ lrp, schedules = [] }: Service): { name: string; s
     spec: specOf(lrp.guid, schedule),
   }));
 
-/** Undefined: a file cannot say all of it. */
+/** Returns undefined if the schedule cannot be fully expressed in an application file. */
 export function serviceScheduleOf(name: string, schedule: ScheduleSpec): ServiceSchedule | undefined {
   const { job, ...timing } = specOfSchedule(schedule);
   if (job.kind === 'image') return undefined;

@@ -1,4 +1,7 @@
-/** An application: services, volumes, routes and secrets that are planned, applied and removed together. It is a domain. */
+/**
+ * An application: services, volumes, routes and secrets that are planned, applied and removed together. Each
+ * application is a Diego domain.
+ */
 
 import { z } from 'zod';
 import { applicationLimits as limits, lrpNameOf } from './application-names.ts';
@@ -16,7 +19,7 @@ import { volumeDriverSchema, volumeNameSchema } from './volume.ts';
 import { failoverSettingSchema } from './volume-failover.ts';
 import { standbySettingSchema } from './volume-standby.ts';
 
-/** As the name of a Compose project. It is a part of host names. */
+/** Follows the rules for Compose project names. Used in hostnames. */
 export const applicationNameSchema = z
   .string()
   .max(63, 'must be at most 63 characters')
@@ -30,7 +33,7 @@ const serviceKeySchema = z
   .max(63, 'must be at most 63 characters')
   .regex(/^[\w.-]+$/, 'may only contain letters, digits, ".", "_" and "-"');
 
-/** The fields mean what they mean in an update of an LRP, and have the same defaults. */
+/** The fields have the same meaning and defaults as in a service update. */
 const updatePolicySchema = z.strictObject({
   /** How many instances to replace at the same time. */
   atOnce: z.number().int().min(1).max(rolloutAtOnceMax).optional(),
@@ -40,11 +43,11 @@ const updatePolicySchema = z.strictObject({
   timeoutMs: z.number().int().min(1_000).max(86_400_000).optional(),
   /** Monitoring period after the last replacement, in ms. */
   watchMs: z.number().int().min(0).max(86_400_000).optional(),
-  /** `true`: the only instance may stop first when there is no room for two. */
+  /** Lets a single instance stop first if there is no capacity for two. */
   stopFirst: z.boolean().optional(),
-  /** `true`: each old instance stops before its replacement starts. */
+  /** Stops each old instance before its replacement starts. */
   noOverlap: z.boolean().optional(),
-  /** An update replaces so many instances, and then waits for you. */
+  /** Number of instances to replace before the update pauses for confirmation. */
   canary: z.number().int().min(1).optional(),
   /** `atOnce`, `steadyMs`, `watchMs` and `noOverlap` for the rollback, when the update fails. */
   backPace: backPaceSchema.optional(),
@@ -52,9 +55,9 @@ const updatePolicySchema = z.strictObject({
 
 const dependencySchema = z.strictObject({
   service: serviceKeySchema,
-  /** What all its instances must be before this service is created or updated. */
+  /** State that all instances of the dependency must reach before this service is created or updated. */
   condition: z.enum(['started', 'healthy', 'completed']).default('started'),
-  /** `true`: this service continues when the other one fails. */
+  /** Deploys this service even if the dependency fails. */
   optional: z.boolean().optional(),
   /** Restarts this service when a deployment updates the other one. */
   restart: z.boolean().optional(),
@@ -67,55 +70,58 @@ const serviceSchema = z.strictObject({
   lrp: desiredLrpSpecSchema,
   update: updatePolicySchema.default({}),
   dependsOn: z.array(dependencySchema).max(limits.services).default([]),
-  /** Ports of this service that other services dial. They are in `lrp.expose` too. The plan lists them. */
+  /** Ports that other services connect to. They also appear in `lrp.expose` and in the plan. */
   dialled: z
     .array(z.strictObject({ port: z.number().int().min(1).max(65_535), by: serviceKeySchema }))
     .max(256)
     .default([]),
-  /** Jobs that run like this service, or inside it. */
+  /** Scheduled jobs that use this service's configuration or run inside it. */
   schedules: z.array(serviceScheduleSchema).max(64).optional(),
 });
 export type ApplicationService = z.infer<typeof serviceSchema>;
 
 const volumeSchema = z.strictObject({
-  /** As the mounts name it. With `each` in a mount, the settings count for `NAME.0`, `NAME.1` and so on. */
+  /** Name used in mounts. If a mount sets `each`, the settings apply to `NAME.0`, `NAME.1` and so on. */
   name: volumeNameSchema,
   driver: volumeDriverSchema.optional(),
-  /** `false`: no standby copy. Absent: it stays as an operator has set it. */
+  /** Standby copy, or `false` to disable it. If omitted, the current setting is kept. */
   standby: standbySettingSchema.or(z.literal(false)).optional(),
   /** Automatic failover, or `false` to disable it. Overrides the application's setting. */
   failover: failoverSettingSchema.or(z.literal(false)).optional(),
-  /** Whether the backups of the cluster hold it. Absent: it stays as an operator has set it. */
+  /** Whether cluster backups include the volume. If omitted, the current setting is kept. */
   backup: z.enum(['off', 'on']).optional(),
-  /** `true`: it must exist already. */
+  /** Whether the volume must already exist. */
   external: z.boolean().optional(),
-  /** The name of a Docker volume, perhaps with `{{.Task.Slot}}`. If a cell has one and this volume is new, it is adopted where it lies. */
+  /**
+   * A Docker volume name, which may contain `{{.Task.Slot}}`. If this volume is new and a host has the Docker volume,
+   * it is adopted in place.
+   */
   adopt: dockerVolumePatternSchema.optional(),
   /** The host directory that it replaces. A new volume is rejected while any host has data there. */
   hostPath: dataDirectorySchema.optional(),
-  /** The client fills it from this directory, once, while it is new. `digest` changes when the directory does. */
+  /** Directory from which the client populates a new volume, once. `digest` changes with the directory. */
   fill: z
     .strictObject({ folder: z.string().min(1).max(4_096), digest: z.string().min(1).max(128) })
     .optional(),
 });
-/** The digest of a directory that gives its volume only an owner or a mode. */
+/** The digest of a directory that only sets its volume's owner or mode. */
 export const emptyDigest = 'empty';
 export type ApplicationVolume = z.infer<typeof volumeSchema>;
 
 const secretSchema = z.strictObject({
   kind: secretKindSchema,
-  /** As the services name it. It begins with `APPLICATION_`, unless it is external. */
+  /** Name used by services. Starts with `APPLICATION_` unless it is external. */
   name: secretNameSchema,
-  /** The value. Absent: the stored value stays. */
+  /** The value. If omitted, the stored value is kept. */
   base64: z.base64().optional(),
-  /** `true`: somebody else keeps it, and it must exist already. */
+  /** Whether it is managed outside the application and must already exist. */
   external: z.boolean().optional(),
 });
 export type ApplicationSecret = z.infer<typeof secretSchema>;
 
 /**
- * By name, the settings of each as Traefik's labels have them: `{ auth: { 'basicauth.users': '…' } }`. Traefik's entry
- * points and TLS options are here too, as `web@entrypoint` and `strict@tls`.
+ * Middleware settings by name, in Traefik's label format: `{ auth: { 'basicauth.users': '…' } }`. Also includes Traefik
+ * entry points and TLS options, as `web@entrypoint` and `strict@tls`.
  */
 const middlewaresSchema = z.record(
   z.string().min(1).max(128),
@@ -129,26 +135,23 @@ export const applicationShape = {
   volumes: z.array(volumeSchema).max(limits.volumes).default([]),
   /** Automatic failover for all volumes, or `false` to disable it. If omitted, each volume keeps its setting. */
   failover: failoverSettingSchema.or(z.literal(false)).optional(),
-  /** Their targets are LRPs of this application. */
+  /** Routes to this application's services. */
   routes: z.array(applicationRouteSchema).max(limits.routes).default([]),
-  /** Every secret and file that a service names. */
+  /** All secrets and files that the services use. */
   secrets: z.array(secretSchema).max(limits.secrets).default([]),
-  /** Middlewares that the files of other applications may name. */
+  /** Middlewares that other applications can refer to. */
   middlewares: middlewaresSchema.default({}),
-  /** Networks of its services that must exist already. */
+  /** Networks that the services use and that must already exist. */
   externalNetworks: z.array(networkNameSchema).max(256).default([]),
 };
 
-/** What a client sends. `specProblem` checks how its parts fit together. */
+/** The spec that a client sends. `specProblem` checks it for consistency. */
 export const applicationSpecSchema = z.strictObject(applicationShape);
 export type ApplicationSpec = z.infer<typeof applicationSpecSchema>;
-/** The same before defaults are filled in. */
+/** An application spec before defaults are applied. */
 export type ApplicationInput = z.input<typeof applicationSpecSchema>;
 
-/**
- * The services so that each comes after those that it depends on. Services in a circle, and those that wait for them,
- * are missing.
- */
+/** Sorts services after their dependencies. Omits services in a cycle and those that depend on them. */
 export function inDependencyOrder<T extends Pick<ApplicationService, 'name' | 'dependsOn'>>(
   services: readonly T[],
 ): T[] {
@@ -164,13 +167,13 @@ export function inDependencyOrder<T extends Pick<ApplicationService, 'name' | 'd
   }
 }
 
-/** The services of these names, and all that they depend on. */
+/** Returns the named services and their transitive dependencies. */
 export function withNeeded(
   services: readonly ApplicationService[],
   names: readonly string[],
 ): ApplicationService[] {
   const needed = new Set(names);
-  // The loop also visits what it adds.
+  // Iteration also visits names added along the way.
   for (const name of needed)
     for (const { service } of services.find((service) => service.name === name)?.dependsOn ?? [])
       needed.add(service);
@@ -185,7 +188,7 @@ export const withoutDependencyRestarts = (spec: ApplicationSpec): ApplicationSpe
   })),
 });
 
-/** Why the parts of an application do not fit together. Undefined: they do. */
+/** Returns the first inconsistency in the spec, or undefined if there is none. */
 export function specProblem(spec: ApplicationSpec): string | undefined {
   return problemsOf(spec).next().value ?? undefined;
 }

@@ -16,23 +16,25 @@ export interface AuctionCell {
   readonly cellId: CellId;
   readonly zone: string;
   readonly capacity: Resources;
-  /** MiB of memory that are left to Docker Swarm, and so are not in `capacity`. */
+  /** Memory reserved for Docker Swarm, in MiB. Excluded from `capacity`. */
   readonly swarmMb?: number | undefined;
   /** Kept free for services that may fail over to this cell. */
   readonly reserved?: Resources | undefined;
-  /** The same including manual standby copies, if it has any. Work that fits nowhere else may use the difference. */
+  /**
+   * Like `reserved`, but includes any manual standby copies. Workloads that fit nowhere else may use the difference.
+   */
   readonly softReserved?: Resources | undefined;
-  /** MiB of memory that each container needs here on top of its own limit. Absent: none. */
+  /** Memory overhead per container on top of its limit, in MiB. Defaults to 0. */
   readonly overheadMemoryMb?: number | undefined;
-  /** What all claims on the cell take, with that overhead. */
+  /** Resources used by all claims on the cell, including overhead. */
   readonly used: Resources;
   /** Claimed but not running yet. */
   readonly startingCount: number;
   /** Instances of each process on this cell. */
   readonly instancesByProcess: ReadonlyMap<ProcessGuid, number>;
   /**
-   * Instances that run only until their replacements are ready. They take room and count for limits, but others are
-   * spread without regard to them. Absent: none.
+   * Instances that run only until their replacements are ready. They use capacity and count toward limits, but are
+   * ignored for spreading.
    */
   readonly leavingByProcess?: ReadonlyMap<ProcessGuid, number> | undefined;
   readonly taskCount: number;
@@ -45,19 +47,19 @@ export interface AuctionCell {
   readonly volumeDrivers: readonly string[];
   readonly runtimes: readonly string[];
   readonly rootless?: Rootless | undefined;
-  /** Absent: its agent is older. */
+  /** Not reported by older agents. */
   readonly allowed?: Allowed | undefined;
   readonly hasServiceAddresses?: boolean;
-  /** Absent: its release does not know them. */
+  /** Unset if the cell's release does not support sidecars. */
   readonly runsSidecars?: boolean;
-  /** Its release knows steps, and its host has what they need. */
+  /** Whether the cell's release supports steps and its host has the required tools. */
   readonly runsSteps?: boolean;
   readonly devices?: CellPresence['devices'];
-  /** What all claims on the cell take of them. */
+  /** Devices used by all claims on the cell. */
   readonly usedDevices?: DeviceCounts | undefined;
-  /** What it offers to mounts. Absent: its agent is older. */
+  /** Storage available for mounts. Not reported by older agents. */
   readonly storage?: CellStorage | undefined;
-  /** Only in plans: the keys of volumes that would get their home here. */
+  /** Keys of volumes that would be placed here. Only set in plans. */
   readonly newVolumes?: readonly string[] | undefined;
   /** Host ports that instances here have reserved. */
   readonly fixedPorts: ReadonlySet<number>;
@@ -65,9 +67,9 @@ export interface AuctionCell {
   readonly unusable?: string | undefined;
   /** The command that makes it usable again, if an operator made it unusable. */
   readonly undo?: string | undefined;
-  /** LRPs that must not come here, because an instance here names them in its `notWith`. */
+  /** LRPs excluded from this cell because an instance here lists them in `notWith`. */
   readonly repels?: ReadonlySet<ProcessGuid> | undefined;
-  /** Instances that preemption may stop, and those that stop already. Absent while preemption is off. */
+  /** Instances that can be preempted or are already stopping. Unset if preemption is disabled. */
   readonly evictable?: readonly Evictable[] | undefined;
 }
 
@@ -76,10 +78,10 @@ export interface Evictable {
   readonly guid: ProcessGuid;
   readonly index: number;
   readonly priority: number;
-  /** What becomes free when it stops, with the cell's overhead. */
+  /** Resources freed when it stops, including the cell's overhead. */
   readonly resources: Resources;
   readonly devices?: DeviceCounts | undefined;
-  /** It was told to stop already. */
+  /** Whether a stop has already been requested. */
   readonly leaving: boolean;
 }
 
@@ -93,23 +95,25 @@ export interface LrpWork {
   readonly needs?: Needs | undefined;
   readonly storage?: Storage | undefined;
   readonly priority: number;
-  /** It replaces an instance of a rollout, which may have stopped to make room. So it comes before others. */
+  /** A rollout replacement. Placed ahead of others, because the old instance may have stopped to free capacity. */
   readonly isRenewal?: boolean;
-  /** The old instance has stopped for it. So the room is its own, and no work of higher priority comes before it. */
+  /**
+   * The old instance has stopped to free capacity for this one, so even higher-priority workloads cannot take it first.
+   */
   readonly ownsRoom?: boolean;
   /** In a plan: it would start on its standby host, in the reserved capacity, after all other replacements. */
   readonly isFailingOver?: boolean;
-  /** Host ports that it must have. */
+  /** Required host ports. */
   readonly fixedPorts: readonly number[];
-  /** The number of the definition that all this is from. Absent: 1. */
+  /** The definition that these fields come from. Defaults to 1. */
   readonly definition?: number;
   /** The only cell that it may go to: the home of a sticky instance, its own cell, or the target of a move. */
   readonly home?: CellId | undefined;
   /** Its LRP runs one instance on every cell, and `home` is the cell of this one. */
   readonly isOnEveryCell?: boolean;
-  /** The cell that has its data in a `VOLUME` of the image. It goes elsewhere only when that cell cannot take it. */
+  /** The cell with its image `VOLUME` data. It is placed elsewhere only if that cell cannot run it. */
   readonly dataOn?: CellId | undefined;
-  /** Cells where it crashed again and again. It goes there only when no other cell can take it. */
+  /** Cells where it crashed repeatedly. Used only if no other cell can run it. */
   readonly lastResort?: ReadonlySet<CellId> | undefined;
 }
 
@@ -128,11 +132,11 @@ export type Work = LrpWork | TaskWork;
 export interface Placement {
   readonly work: Work;
   readonly cellId: CellId;
-  /** Only when the caller asked for reasons. */
+  /** Only set if the caller requested explanations. */
   readonly why?: PlacementWhy;
 }
 
-/** One cell as the auction scored it for one piece of work; the lowest score wins. */
+/** A cell's auction score for one workload. The lowest score wins. */
 export interface ScoredCell {
   readonly cellId: CellId;
   readonly zone: string;
@@ -161,12 +165,12 @@ export interface Unplaced {
   readonly refusal: Refusal;
 }
 
-/** An instance that must stop, so that work of higher priority gets its room. */
+/** An instance that must stop to free capacity for a higher-priority workload. */
 export interface Eviction {
   readonly guid: ProcessGuid;
   readonly index: number;
   readonly cellId: CellId;
-  /** Who needs the room. */
+  /** The workload that needs the capacity. */
   readonly work: LrpWork;
 }
 

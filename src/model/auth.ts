@@ -1,24 +1,27 @@
 /**
- * Records about trust: CAs with their keys, join tokens, certificates, revocations and users. A server's copy
- * of the state holds only the revocations and `trust`. The keys of the CAs never leave the server that signs.
+ * Authentication records: CAs and their keys, join tokens, certificates, revocations and users. A server's state
+ * replica holds only revocations and `trust`. CA keys never leave the signing server.
  */
 import { z } from 'zod';
 import { roleSchema, userRoles } from './identity.ts';
 import { cellIdSchema } from './ids.ts';
 
-// Replacing the CAs takes three phases. `spread`: every host learns to trust the new ones beside the old.
-// `reissue`: the new ones sign all certificates again, and both count. `retire`: the old ones are gone. Each phase has
-// a new trust epoch, and a host with certificates of an older epoch renews them.
+// CA rotation has three phases. `spread`: hosts add the new CAs to those they trust. `reissue`: the new CAs reissue all
+// certificates while both sets are trusted. `retire`: the old CAs are removed. Each phase starts a new trust epoch, and
+// hosts renew certificates from older epochs.
 
 export const trustPhases = ['spread', 'reissue', 'retire', 'steady'] as const;
 export type TrustPhase = (typeof trustPhases)[number];
 
-/** The phase that all servers follow. It holds no keys. Absent: the CAs were never replaced, epoch 0. */
+/**
+ * The current rotation phase, shared by all servers. Contains no keys. Does not exist before the first rotation (epoch
+ * 0).
+ */
 export const trustSchema = z.object({
   v: z.literal(1),
   epoch: z.number().int().min(1),
   phase: z.enum(trustPhases),
-  /** Somebody cancelled the change, so the old CAs stay. */
+  /** Whether the rotation was cancelled, which keeps the old CAs. */
   isBack: z.boolean(),
   startedAt: z.number(),
   startedBy: z.string(),
@@ -27,7 +30,7 @@ export const trustSchema = z.object({
 });
 export type Trust = Readonly<z.infer<typeof trustSchema>>;
 
-/** A host confirms: it uses certificates of this epoch, and has them on disk. */
+/** A host's confirmation that it is using this epoch's certificates and has saved them to disk. */
 export const trustConfirmationSchema = z.object({
   v: z.literal(1),
   name: z.string(),
@@ -44,20 +47,22 @@ export const caSchema = z.object({
 });
 export type CaKeys = z.infer<typeof caSchema>;
 
-/** `cluster` signs certificates for the API. `store` signs only those for etcd, so that no user can open etcd. */
+/** `cluster` signs API certificates. `store` signs only etcd certificates, so users cannot access etcd. */
 export const caSetSchema = z.object({
   v: z.literal(1),
   clusterId: z.string(),
   cluster: caSchema,
   store: caSchema,
   at: z.number(),
-  /** The trust epoch. Absent: 0, they were never replaced. */
+  /** The trust epoch. Omitted before the first rotation (epoch 0). */
   trust: z.number().int().optional(),
-  /** The second pair of CAs while they are being replaced. */
+  /** The second pair of CAs during a rotation. */
   other: z.object({ cluster: caSchema, store: caSchema }).optional(),
-  /** `true`: `other` is the old pair. A host that was away still trusts only this one. */
+  /** Whether `other` is the old pair, which is all that a host trusts if it has been offline. */
   otherIsOlder: z.boolean().optional(),
-  /** When the cluster came back on new hosts. Each certificate names it, because the old hosts have the same CA. */
+  /**
+   * When the cluster was recovered onto new hosts. Included in each certificate, because the old hosts share the CA.
+   */
   recoveredAt: z.number().optional(),
 });
 export type CaSet = z.infer<typeof caSetSchema>;
@@ -75,7 +80,7 @@ export const tokenSchema = z.object({
   createdBy: z.string(),
   expiresAt: z.number(),
   usesLeft: z.number().int().min(0),
-  /** SHA-256 of the CA that the token names, hexadecimal. */
+  /** Hex SHA-256 of the CA that the token pins. */
   pin: z.string().optional(),
 });
 export type JoinToken = Readonly<z.infer<typeof tokenSchema>>;
@@ -86,18 +91,18 @@ export const certificateSchema = z.object({
   serial: z.string(),
   name: cellIdSchema,
   roles: z.array(roleSchema),
-  /** Of a user for one application. `roles` is then empty, so that an older release can read the record. */
+  /** Set for application-scoped users. `roles` is then empty, so that older releases can read the record. */
   limit: z.object({ role: roleSchema, application: z.string() }).optional(),
   notAfter: z.number(),
   issuedAt: z.number(),
   issuedBy: z.string(),
   /**
-   * SHA-256 of the public key. A host that lost the answer asks again with the same key and gets the same certificate.
+   * SHA-256 of the public key. If a response is lost, the host retries with the same key and gets the same certificate.
    */
   keyHash: z.string(),
-  /** SHA-256 of the CA that signed, hexadecimal. Absent in records of older releases. */
+  /** Hex SHA-256 of the signing CA. Omitted in records from older releases. */
   authority: z.string().optional(),
-  /** Serial of the certificate for etcd that was issued with it. Only servers have one. */
+  /** Serial of the etcd certificate issued with it. Servers only. */
   storeSerial: z.string().optional(),
 });
 export type CertificateRecord = Readonly<z.infer<typeof certificateSchema>>;
@@ -108,14 +113,14 @@ export const revocationSchema = z.object({
   name: z.string(),
   at: z.number(),
   by: z.string(),
-  /** Serial of the certificate for etcd that belongs to it. */
+  /** Serial of the associated etcd certificate. */
   storeSerial: z.string().optional(),
-  /** Until then it still counts as a cell's certificate: the server was removed, but its host is still a cell. */
+  /** The certificate keeps agent access until this time, because the removed server is still a host in the cluster. */
   cellUntil: z.number().optional(),
 });
 export type Revocation = Readonly<z.infer<typeof revocationSchema>>;
 
-/** What a revoked certificate still counts as at `now`. */
+/** Returns the access that a revoked certificate still grants at `now`. */
 export function remainingAccess({ cellUntil }: Revocation, now: number): 'cell' | 'nothing' {
   return cellUntil !== undefined && now < cellUntil ? 'cell' : 'nothing';
 }
@@ -125,38 +130,38 @@ export const userSchema = z.object({
   name: cellIdSchema,
   role: z.enum(userRoles),
   console: z.boolean(),
-  /** The role counts only in this application. The certificate says so too, and only that decides. */
+  /** Limits the role to this application. Informational, because only the scope in the certificate is enforced. */
   application: z.string().optional(),
   createdAt: z.number(),
   createdBy: z.string(),
   expiresAt: z.number(),
-  /** `true`: the user can renew the certificate. Otherwise access ends at `expiresAt`. */
+  /** Whether the user can renew the certificate. Otherwise access ends at `expiresAt`. */
   renews: z.boolean().optional(),
 });
 export type User = Readonly<z.infer<typeof userSchema>>;
 
 const dayMs = 24 * 60 * 60 * 1_000;
 
-/** How long certificates live, in milliseconds. */
+/** Certificate lifetimes, in ms. */
 export const lifeMs = {
   authority: 3_650 * dayMs,
   host: 30 * dayMs,
   user: 90 * dayMs,
-  /** The longest that an admin may choose. */
+  /** The longest lifetime that an admin can choose. */
   userMax: 365 * dayMs,
-  /** How long a former server may use its old certificate as a cell. It may have lost the answer with the new one. */
+  /** How long a former server can use its old certificate as a cell, in case the response with the new one was lost. */
   replaced: dayMs,
   /** How long after its last renewal a host may return with an expired certificate. */
   absence: 365 * dayMs,
 } as const;
 
-/** With less time left than this, a certificate needs an operator. */
+/** Remaining validity below which a certificate needs an operator's attention. */
 export const certificateLateMs = {
-  /** One year is enough to replace a CA without haste. */
+  /** A year leaves plenty of time to rotate a CA. */
   authority: 365 * dayMs,
-  /** A host renews when ten of its thirty days are left. At eight days the renewal has failed for two. */
+  /** Hosts renew with 10 of 30 days left, so at 8 days renewal has been failing for 2. */
   host: 8 * dayMs,
-  /** Before an absent host loses its right to return. */
+  /** Time left before an offline host can no longer reconnect. */
   absence: 30 * dayMs,
   user: 14 * dayMs,
 } as const;

@@ -1,4 +1,4 @@
-/** How the number of instances follows the load. It belongs to the LRP and not to a definition, so it replaces nothing. */
+/** Autoscaling settings. They belong to the LRP instead of a definition, so changing them replaces no instances. */
 import { z } from 'zod';
 import { maxInstances } from './instance-name.ts';
 
@@ -26,11 +26,11 @@ export type Autoscale = Readonly<z.infer<typeof autoscaleSchema>>;
 
 export const autoscaledSchema = z.object({ at: z.number(), text: z.string() });
 
-/** Instances start when the load is above this share of what the present ones should take. */
+/** Scale up when the load exceeds this multiple of the current instances' target. */
 export const upAbove = 1.1;
-/** Instances stop when the load is below this share of what the others should take. The gap absorbs noise. */
+/** Scale down when the load is below this fraction of the remaining instances' target. The gap absorbs noise. */
 export const downBelow = 0.8;
 
-/** The nearest number of instances that an LRP may have while it is awake. */
+/** Clamps an instance count to the range allowed while the LRP is awake. */
 export const withinRange = ({ min, max }: Autoscale, instances: number): number =>
   Math.min(max, Math.max(1, min, instances));

@@ -1,11 +1,10 @@
 /**
- * The layout of the target of `skep backup to`. Each part is a restic repository:
+ * The layout of a `skep backup to` target. Each part is a restic repository:
+ * - TARGET/store: unlocked by the passphrase, with one snapshot per backup, owner and note
+ * - TARGET/volumes/ID: one repository per volume
+ * - TARGET/images: one snapshot per image, with a tar for `docker load`
  *
- *     TARGET/store        the passphrase opens it. One snapshot for each backup, owner and note
- *     TARGET/volumes/ID   one for each volume
- *     TARGET/images       one snapshot for each image, with a tar for `docker load`
- *
- * A backup is the snapshot with the store and the manifest. It is written last, so it names only what is there.
+ * A backup is the snapshot with the store and manifest. It is written last, so it only refers to data that exists.
  */
 import { z } from 'zod';
 import { backupTargetSchema } from './backup-target.ts';
@@ -14,7 +13,7 @@ import { type BackupKeys, backupKeysSchema, backupSchema, type Repository } from
 
 export const storePath = 'store';
 export const imagesPath = 'images';
-/** By id, because a name may change, or come back with other data. */
+/** Uses the ID, because a name can change or be reused for different data. */
 export const volumePath = (volumeId: string): string => `volumes/${volumeId}`;
 
 /** The files in the snapshot of a backup. */
@@ -23,11 +22,11 @@ export const manifestFile = 'manifest.json';
 /** The file in the snapshot of an image. */
 export const imageFile = 'image.tar';
 
-/** What the server of a target asks for. */
+/** Credentials for the target's server. */
 export const targetLoginSchema = backupKeysSchema.omit({ password: true });
 export type TargetLogin = Omit<BackupKeys, 'password'>;
 
-/** A repository below the target. */
+/** Returns a repository under the target. */
 export const repositoryAt = (
   target: string,
   path: string,
@@ -38,7 +37,7 @@ export const repositoryAt = (
 export const manifestFormat = 1;
 
 const placeSchema = z.union([
-  /** Below the target, wherever that is now. */
+  /** Relative to the target's current location. */
   z.object({ path: z.string().regex(/^volumes\/[a-zA-Z0-9-]+$/), password: z.string() }),
   /** The volume has a target of its own. */
   z.object({ target: backupTargetSchema, keys: backupKeysSchema }),
@@ -53,14 +52,14 @@ const volumeSchema = z.object({
   backup: backupSchema,
   /** The names of the other volumes of its application that are mounted together with it. */
   mountedWith: z.array(z.string()),
-  /** Why this run made no backup of it. Then `backup` is an earlier one. */
+  /** Why this run did not back up the volume. If set, `backup` is from an earlier run. */
   failure: z.string().optional(),
 });
 export type ManifestVolume = Readonly<z.infer<typeof volumeSchema>>;
 
 const imageSchema = z.object({
   id: z.string(),
-  /** As definitions name it, such as `shop/app:2@sha256:…`. */
+  /** References used in definitions, such as `shop/app:2@sha256:…`. */
   names: z.array(z.string()),
   /** Such as `linux/x64`. */
   platform: z.string(),
@@ -71,20 +70,20 @@ export type ManifestImage = Readonly<z.infer<typeof imageSchema>>;
 
 export const gapSchema = z.object({
   /**
-   * `off`: the volume says so. `empty`: it holds no data yet. `volume`, `image`: its backup has failed. Skep never
-   * covers a volume with a `driver`, a `host` directory, or a `VOLUME` of an image that is `unmounted`.
+   * `off`: backups are disabled for the volume. `empty`: it has no data yet. `volume`, `image`: the backup failed. Skep
+   * never backs up a volume with a `driver`, a `host` directory or an `unmounted` image `VOLUME`.
    */
   kind: z.enum(['off', 'empty', 'volume', 'image', 'driver', 'host', 'unmounted']),
-  /** A volume as people type it, an image, or a path. */
+  /** A volume name, image or path. */
   name: z.string(),
-  /** A whole sentence, with the name. */
+  /** A full sentence that includes the name. */
   text: z.string(),
 });
 const manifestGapSchema = gapSchema.extend({
   /** The services and schedules that use a `host` or `unmounted` directory. */
   users: z.array(z.string()).optional(),
 });
-/** Something that a backup does not hold. */
+/** Data that is not included in a backup. */
 export type Gap = Readonly<z.infer<typeof manifestGapSchema>>;
 
 export const manifestSchema = z.object({
@@ -99,7 +98,7 @@ export const manifestSchema = z.object({
   hosts: z.array(
     z.object({
       name: z.string(),
-      /** Such as `linux/x64`. Absent: the host was away, or is no cell. */
+      /** Such as `linux/x64`. Omitted if the host was offline or does not run workloads. */
       platform: z.string().optional(),
       zone: z.string().optional(),
       labels: z.record(z.string(), z.string()),
@@ -124,7 +123,7 @@ export const repositoryOfVolume = (
 ): Repository =>
   'path' in repository ? repositoryAt(target, repository.path, login, repository.password) : repository;
 
-/** The gap should not be there. */
+/** True if the gap results from a failure instead of an expected exclusion. */
 export const isFailure = ({ kind }: Gap): boolean => kind === 'volume' || kind === 'image';
 
 /** A snapshot, as restic lists it. */
@@ -137,7 +136,10 @@ export interface Tagged {
 export const tagValue = ({ tags }: Tagged, name: string): string | undefined =>
   tags.find((tag) => tag.startsWith(`${name}=`))?.slice(name.length + 1);
 
-/** Backups sort by this number. It follows the clock, so that those of older releases fit in, but never goes back. */
+/**
+ * The sort key for backups. It tracks the clock, to stay comparable with backups from older releases, but never
+ * decreases.
+ */
 export const orderOf = (snapshot: Tagged): number => Number(tagValue(snapshot, 'order')) || snapshot.at;
 export const nextOrder = (now: number, latest = 0): number => Math.max(now, latest + 1);
 
@@ -145,18 +147,20 @@ export const clusterTag = 'skep-cluster';
 export const imageTag = 'skep-image';
 const ownerTag = 'skep-owner';
 
-/** The backups in `TARGET/store`, the newest first. Each has the time at which its store was read, and not that of restic. */
+/** Returns the backups in `TARGET/store`, newest first. `at` is when the store was read, not restic's timestamp. */
 export const backupsIn = (snapshots: readonly Tagged[]): Tagged[] =>
   snapshots
     .filter(({ tags }) => tags.includes(clusterTag))
     .map((snapshot) => ({ ...snapshot, at: Number(tagValue(snapshot, 'at')) || snapshot.at }))
     .sort((a, b) => orderOf(b) - orderOf(a));
 
-/** Who may write to a target. A restored cluster has the id of the old one, so `id` is drawn for each owner. */
+/**
+ * The cluster allowed to write to a target. A restored cluster keeps its cluster ID, so each owner gets a random `id`.
+ */
 export interface Owner {
   readonly id: string;
   readonly clusterId: string;
-  /** The highest one counts, so no clock decides. */
+  /** The highest generation wins, so ownership does not depend on clocks. */
   readonly generation: number;
 }
 
@@ -167,7 +171,7 @@ export const ownerTags = ({ id, clusterId, generation }: Owner): string[] => [
   `generation=${generation}`,
 ];
 
-/** The owner of a target, from the snapshots in `TARGET/store`. Undefined: it has none yet. */
+/** Returns the target's owner, if any, from the snapshots in `TARGET/store`. */
 export function ownerIn(snapshots: readonly Tagged[]): (Owner & { readonly since: number }) | undefined {
   return snapshots
     .filter(({ tags }) => tags.includes(ownerTag))

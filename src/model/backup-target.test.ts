@@ -8,7 +8,7 @@ test.each([
   ['sftp://bak@[fd00::1]/db', { kind: 'sftp', user: 'bak', host: 'fd00::1', port: 22, path: 'db' }],
   ['s3:s3.example.com/b/db', { kind: 's3', host: 's3.example.com', url: 'https://s3.example.com/b/db' }],
   ['s3:http://10.0.0.5:9000/b', { kind: 's3', host: '10.0.0.5', url: 'http://10.0.0.5:9000/b' }],
-])('%s is a target', (text, target) => {
+])('parses %s', (text, target) => {
   expect(parseTarget(text)).toEqual(target);
 });
 
@@ -30,17 +30,20 @@ test.each([
   's3:host',
   'rclone:remote:x',
   'rest:http://host/x',
-])('%j is refused', (text) => {
+])('rejects %j', (text) => {
   expect(backupTargetSchema.safeParse(text).success).toBe(false);
 });
 
-test('two spellings of one target have one key', () => {
+test('equivalent targets have the same key', () => {
   expect(targetKey('sftp:bak@nas:/srv/db')).toBe(
     targetKey(backupTargetSchema.parse('sftp://bak@NAS:22//srv/db/')),
   );
   expect(targetKey('sftp:bak@nas:/srv/db')).not.toBe(targetKey('sftp:bak@nas:srv/db'));
 });
 
-test.each(['sftp://u@nas:23/./backups', 'sftp:u@nas:./backups'])('%s is below the home directory', (text) => {
-  expect(parseTarget(backupTargetSchema.parse(text))).toMatchObject({ kind: 'sftp', path: 'backups' });
-});
+test.each(['sftp://u@nas:23/./backups', 'sftp:u@nas:./backups'])(
+  'treats %s as relative to the home directory',
+  (text) => {
+    expect(parseTarget(backupTargetSchema.parse(text))).toMatchObject({ kind: 'sftp', path: 'backups' });
+  },
+);

@@ -1,4 +1,4 @@
-/** Where the backups of a volume go. People write it as restic does, so the same text works with restic by hand. */
+/** A volume's backup destination. Uses restic's syntax, so the same string works with restic directly. */
 import { z } from 'zod';
 
 export type BackupTarget =
@@ -12,7 +12,7 @@ export type BackupTarget =
     }
   | { readonly kind: 's3'; readonly host: string; readonly url: string };
 
-// No part may begin with "-" or hold a space, a quote or "%": ssh would read those as options or tokens.
+// No part may start with "-" or contain a space, a quote or "%", which ssh would parse as options or tokens.
 const user = '(?<user>\\w[\\w.-]{0,63})';
 const host = '(?<host>[a-zA-Z0-9][a-zA-Z0-9.-]{0,252}|\\[[0-9a-fA-F:]{2,45}\\])';
 const port = '(?::(?<port>[1-9]\\d{0,4}))?';
@@ -26,7 +26,7 @@ const sftpForms = [
 ];
 const s3Form = new RegExp(`^s3:(?<scheme>https?://)?${host}${port}/(?<path>${parts})$`);
 
-/** Undefined when the text is no target. */
+/** Returns undefined for an invalid target. */
 export function parseTarget(text: string): BackupTarget | undefined {
   if (folderForm.test(text)) return { kind: 'folder', path: text };
   const found = [...sftpForms, s3Form].map((form) => form.exec(text)?.groups).find(Boolean);
@@ -38,14 +38,14 @@ export function parseTarget(text: string): BackupTarget | undefined {
   return { kind: 's3', host: bare, url: `${scheme}${host.toLowerCase()}${port ? `:${port}` : ''}/${path}` };
 }
 
-/** The same for two spellings of one target. */
+/** Returns a key that is identical for equivalent targets. */
 export const targetKey = (text: string): string => JSON.stringify(parseTarget(text));
 
 export const backupTargetSchema = z
   .string()
   .max(1_024)
   .overwrite((text) => text.replace(/(?<=.)\/$/, ''))
-  // `./backups` means the same as `backups`, which older cells read too.
+  // Normalize `./backups` to `backups`, which older cells can also parse.
   .overwrite((text) => text.replace(/^(sftp:\/\/[^/]+\/|sftp:[^/]+:)\.\/(?!\/)/, '$1'))
   .refine(
     (text) => parseTarget(text) !== undefined,

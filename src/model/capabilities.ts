@@ -1,12 +1,11 @@
 /**
- * What later releases know and earlier ones do not. Hosts say their words in `knows`, and cells in two more fields.
+ * Features that older releases do not support. Hosts advertise capabilities in `knows`, and cells use two more fields.
  *
- * A new field or enum value of a stored record needs a row here; test/repo/stored-fields.test.ts fails without one.
- * 1. Add a row with a new word, and list the field.
- * 2. Write the number of the first format that is not released. Older releases then leave each record alone that has
- *    the field. Only a field that does no harm when it is lost, such as one of a presence, keeps `format: 1`.
- *    A released number never changes.
- * 3. Call `refuseOlderHosts(state, capabilities.NAME)` before the first write, or ask `hasOlderHost`.
+ * Every new field or enum value in a stored record needs an entry here, or test/repo/stored-fields.test.ts fails.
+ * 1. Add an entry with a new capability name, and list the field.
+ * 2. Set `format` to the first unreleased format, so older releases leave records with the field untouched. Use
+ * `format: 1` only if losing the field is harmless, as in a presence. Never change a released number.
+ * 3. Call `refuseOlderHosts(state, capabilities.NAME)` before the first write, or check `hasOlderHost`.
  */
 
 import { type CellPresence, newFields, serviceAddresses } from './cell.ts';
@@ -17,9 +16,11 @@ import { laterRouteFields } from './route.ts';
 import { keptFailures } from './task.ts';
 import { volumeRecords } from './volume.ts';
 
-/** This release reads all formats up to this one. The first row with a format after a release raises it. */
+/**
+ * The newest format that this release reads. Increment it for the first entry that needs a new format after a release.
+ */
 export const newestFormat = 6;
-/** The releases that brought a format, with the newest one before it. packaging/install/rollback.sh names them too. */
+/** Maps each release that introduced a format to the previous format. Also listed in packaging/install/rollback.sh. */
 export const formatBefore: ReadonlyMap<string, number> = new Map([
   ['0.2.0', 2],
   ['0.3.0', 3],
@@ -27,36 +28,37 @@ export const formatBefore: ReadonlyMap<string, number> = new Map([
   ['0.5.0', 5],
 ]);
 
-/** What a server says of itself in each presence that it writes. Programs compare the values, so a new format adds a key. */
+/** Added by a server to each presence it writes. API clients compare the values, so a new format adds a key. */
 export const writerMarks = { writtenIn: 3, writerFormats: { 4: true, 5: true, 6: true } } satisfies {
   writtenIn: 3;
   writerFormats: Record<4 | 5 | typeof newestFormat, true>;
 };
 
 export interface Capability {
-  /** The word that each server must know. Absent: servers need none. */
+  /** The capability that every server must advertise, if any. */
   readonly servers?: string;
-  /** The word that each cell must know. Absent: cells need none. */
+  /** The capability that every cell must advertise, if any. */
   readonly cells?: string;
   /** Ends the sentence "… is running an older release that does not support". */
   readonly what: string;
   /** The format of a record that has one of `fields`. */
   readonly format: number;
   /**
-   * By the kind of record, such as `{ volume: ['backup.label', 'job.kind=rename'] }`. A path goes through lists without
-   * a sign, and through maps with `*`. Formats 1 and 2 list none: store/core/kinds.ts has their rules.
+   * Field paths by record kind, such as `{ volume: ['backup.label', 'job.kind=rename'] }`. Paths traverse arrays
+   * implicitly and maps with `*`. The rules for formats 1 and 2 are in store/core/kinds.ts instead.
    */
   readonly fields?: Readonly<Record<string, readonly string[]>>;
 }
 
 export const capabilities = {
-  // As the leader, an older server would take every replacement back.
+  // An older leader would revert every replacement.
   rollouts: { servers: rolloutRecords, what: 'restarts', format: 1 },
   keptFailures: { servers: keptFailures, what: 'keeping failed tasks', format: 1 },
   definitions: { servers: rolloutRecords, cells: newFields, what: 'updates', format: 2 },
   services: { cells: serviceAddresses, what: 'service networking', format: 2 },
   volumes: { servers: volumeRecords, cells: volumeRecords, what: 'volumes and mounts', format: 2 },
-  // An older cell keeps the old name beside its sets, and does not start empty beside data of the name.
+  // Older cells keep the old volume name with their copies, and will not start a volume empty if data exists under its
+  // name.
   knownData: {
     servers: 'known-data',
     cells: 'known-data',
@@ -70,7 +72,7 @@ export const capabilities = {
     format: 3,
     fields: { httpsSettings: ['dnsProvider'] },
   },
-  // An older cell gives the files of a directory to one owner.
+  // Older cells assign a single owner to all files in a directory.
   directoryOwners: { cells: 'directory-owners', what: 'directories with multiple owners', format: 1 },
   dockerDefaults: {
     servers: 'docker-defaults',
@@ -89,30 +91,30 @@ export const capabilities = {
     format: 1,
     fields: { presence: ['allowed.allowDockerRights'] },
   },
-  // Without the field a job only refuses more.
+  // Losing the field only makes a job stricter.
   allowMissing: {
     what: 'restoring backups that have no data for an image VOLUME',
     format: 1,
     fields: { volume: ['job.allowMissing'] },
   },
-  // The home reports them again until another image has started.
+  // The volume's home cell keeps reporting the field until another image starts.
   laterWriters: { what: 'tracking writes after a backup', format: 1, fields: { volume: ['laterWriters'] } },
-  // Without the fields, a cell compares only the epochs of the active copy, as before.
+  // Without the fields, a cell only compares the epochs of the active copy.
   restoredVolumes: {
     what: 'volumes that were used or renamed after a backup',
     format: 1,
     fields: { volume: ['restoredEpoch', 'laterWriters.sidecar'], discard: ['ifEpoch', 'ifNamed'] },
   },
-  // Without the fields, a plan lacks a warning.
+  // Losing the fields only removes a warning from plans.
   dataGaps: { what: 'tracking data rollbacks', format: 1, fields: { volume: ['gaps', 'sets.gaps'] } },
-  // The cell reports them again. An older cell starts what has completed before a restore.
+  // The cell re-reports the field. Older cells rerun one-shot services that completed before a restore.
   oneShotRuns: {
     cells: 'one-shot-runs',
     what: 'run history for one-shot services',
     format: 1,
     fields: { presence: ['runs'] },
   },
-  // The cell reports them again. Without them, a restored definition starts on data that a later one has used.
+  // The cell re-reports the field. Without it, a restored definition can start on data that a newer one has used.
   lastStarts: {
     servers: 'last-starts',
     what: 'service start history',
@@ -145,7 +147,7 @@ export const capabilities = {
     format: 3,
     fields: { desired: ['watchImage'], revision: ['services.lrp.watchImage'] },
   },
-  // The next answer of the registry has it again.
+  // The next registry response restores the field.
   highestTags: {
     what: 'notices about new major versions',
     format: 1,
@@ -175,7 +177,7 @@ export const capabilities = {
     format: 3,
     fields: { settings: ['requestWaitSeconds'] },
   },
-  // As the leader, an older server would send nothing.
+  // An older leader would send no alerts.
   alerts: {
     servers: 'alerts',
     what: 'alerts',
@@ -189,21 +191,21 @@ export const capabilities = {
     fields: { alertChannel: ['kind=telegram', 'kind=gotify'] },
   },
   ...dataCapabilities,
-  // An older server refuses their certificates, and would let a name that they have pushed mean another image.
-  // The certificate decides the rights, so an older release that drops these fields widens none.
+  // Older servers reject these users' certificates, and would let an image name they pushed resolve to another image.
+  // Permissions come from the certificate, so dropping these fields grants no extra access.
   applicationUsers: {
     servers: 'application-users',
     what: 'application-scoped users',
     format: 1,
     fields: { certificate: ['limit', 'roles=deployer', 'roles=observer'], user: ['application'] },
   },
-  // Without the fields, grants reach as far as they do in an older release.
+  // Without the fields, grants have the same scope as in older releases.
   resolvedGrants: {
     what: 'secret ownership and revoked grants',
     format: 1,
     fields: { secret: ['owner'], grants: ['revokedFolders'] },
   },
-  // An older cell sends no lines.
+  // Older cells do not forward logs.
   sinks: {
     servers: 'sinks',
     cells: 'sinks',
@@ -211,14 +213,15 @@ export const capabilities = {
     format: 3,
     fields: { event: ['type=sink.changed'] },
   },
-  // As the leader, an older server would apply no commit.
+  // An older leader would not deploy commits.
   follows: {
     servers: 'follows',
     what: 'deploying from Git',
     format: 3,
     fields: { event: ['type=follow.changed'] },
   },
-  // Without the fields a first commit waits, a tag is found again by the next sync, and `by` tells who gave a value.
+  // Without the fields, the first commit waits for approval, the next sync rediscovers a tag, and `by` shows who set a
+  // value.
   followedValues: {
     what: 'deploying from Git tags',
     format: 1,
@@ -227,7 +230,7 @@ export const capabilities = {
       secret: ['versions.origin'],
     },
   },
-  // The message of the revision names the commit too.
+  // The revision's message also includes the commit.
   commits: {
     what: 'recording the commit of a revision',
     format: 1,
@@ -252,21 +255,21 @@ export const capabilities = {
     format: 3,
     fields: { task: ['service', 'interactive'] },
   },
-  // As the leader, an older server would leave a rebooted host drained.
+  // An older leader would leave a rebooted host drained.
   upkeep: {
     servers: 'upkeep',
     what: 'skep host reboot and skep host rm',
     format: 3,
     fields: { event: ['type=cell.rebooting'] },
   },
-  // The server writes them again.
+  // The server rewrites the field if it is dropped.
   settledSerials: {
     servers: 'settled-serials',
     what: 'restarts after a certificate revocation',
     format: 1,
     fields: { server: ['settledSerials'] },
   },
-  // Without the fields a drain is an ordinary one.
+  // Without the fields, the drain is treated as a regular drain.
   reboots: {
     cells: 'reboots',
     what: 'reboots',
@@ -288,7 +291,7 @@ export const capabilities = {
   },
   copyForward: { cells: 'copy-forward', what: 'skep cp and skep forward', format: 1 },
   logSearch: { cells: 'log-search', what: 'searching stored logs', format: 1 },
-  // As the leader, an older server would delete the task without a word.
+  // An older leader would delete the task without sending its callback.
   callbacks: {
     servers: 'callbacks',
     cells: 'callbacks',
@@ -299,7 +302,7 @@ export const capabilities = {
       event: ['type=task.callback'],
     },
   },
-  // Only hosts of a mesh report them, and no older release joins one.
+  // Only mesh hosts report these fields, and older releases cannot join a mesh.
   outerAddresses: {
     what: 'public IPs for hosts',
     format: 1,
@@ -320,13 +323,13 @@ export const capabilities = {
     format: 1,
     fields: { actual: ['imageData'], presence: ['keptData'] },
   },
-  // Without the field an older leader guards the directory as one of the main container.
+  // Without the field, an older leader protects the directory as if it belonged to the main container.
   sidecarData: {
     what: 'VOLUME paths in sidecars',
     format: 1,
     fields: { actual: ['imageData.folders.sidecar'] },
   },
-  // Without the field the old name gets an empty volume, as it does under that release.
+  // Without the field, the old name gets an empty volume, as in older releases.
   earlierNames: { what: 'volume rename history', format: 1, fields: { volume: ['earlierNames'] } },
   schedules: {
     servers: 'schedules',
@@ -345,19 +348,19 @@ export const capabilities = {
     format: 3,
     fields: { desired: ['sidecars'], definition: ['sidecars'], revision: ['services.lrp.sidecars'] },
   },
-  // The sentence beside the cause names the sidecar too.
+  // The human-readable reason also identifies the sidecar.
   sidecarCrashes: {
     what: 'sidecar crash details',
     format: 1,
     fields: { actual: ['crashCause.sidecar'], task: ['crashCause.sidecar'] },
   },
-  // An older server lets the other certificates in, as it did before.
+  // Older servers still accept certificates that are not in the list.
   restoredUsers: {
     what: 'tracking users across a restore',
     format: 1,
     fields: { restored: ['userSerials'] },
   },
-  // The cell reports them again.
+  // The cell re-reports the field if it is dropped.
   endedSidecars: { what: 'completed sidecars', format: 1, fields: { actual: ['endedSidecars'] } },
   stepCrashes: {
     what: 'out-of-memory details for steps',
@@ -377,15 +380,15 @@ export const capabilities = {
       task: ['setup', 'main'],
     },
   },
-  // Only a cell with a static busybox says the word.
+  // Only advertised by cells with a static busybox.
   stepTools: { cells: 'step-tools', what: 'running steps', format: 1, fields: { presence: ['steps'] } },
-  // A required tag keeps an older leader away from such a cell.
+  // A required tag stops an older leader from scheduling on these cells.
   isolation: {
     what: 'rootless hosts and user namespace remapping',
     format: 1,
     fields: { presence: ['rootless', 'remappedTo'] },
   },
-  // Without them, an old instance stops before its cell has the new image.
+  // Without the fields, an old instance stops before its cell has the new image.
   preparations: {
     servers: 'preparations',
     cells: 'preparations',
@@ -393,14 +396,14 @@ export const capabilities = {
     format: 1,
     fields: { rollout: ['turns.preparation'], actual: ['preparation'], definition: ['failed.neverRan'] },
   },
-  // An older server would ask the cell for the snapshot all the same.
+  // An older server would request the snapshot anyway.
   waivedSnapshots: {
     servers: 'waived-snapshots',
     what: 'updates without a snapshot',
     format: 4,
     fields: { desired: ['noSnapshotFor'], application: ['apply.noSnapshot'] },
   },
-  // Without the field the next try comes sooner. The text of the failure has the figure too.
+  // Without the field, the retry happens sooner. The failure message also includes the estimate.
   declinedPauses: {
     what: 'pause estimates',
     format: 1,
@@ -409,9 +412,9 @@ export const capabilities = {
   ...composeCapabilities,
   hostInspection: { cells: 'host-inspection', what: 'listing disk usage and processes', format: 1 },
   portTries: { cells: 'port-tries', what: 'port probes', format: 1 },
-  // An older cell would run the command without them.
+  // An older cell would ignore the options.
   execOptions: { cells: 'exec-options', what: '-e and -w for skep exec', format: 1 },
-  // An older cell would start a container for it.
+  // An older cell would start a new container for the job.
   tasksInside: {
     cells: 'tasks-inside',
     what: 'running jobs inside an existing instance',
@@ -422,12 +425,15 @@ export const capabilities = {
 
 export const allCapabilities: readonly Capability[] = Object.values(capabilities);
 
-/** What a server or a cell of this release knows. */
+/** Returns the capabilities that this release's servers or cells advertise. */
 export const wordsOf = (hosts: 'servers' | 'cells'): string[] => [
   ...new Set(allCapabilities.flatMap((capability) => capability[hosts] ?? [])),
 ];
 
-/** Programs compare the two lists of a cell, so they keep the words of releases 0.1.0 and 0.2.0. Only the map grows. */
+/**
+ * API clients compare a cell's two lists, so they are frozen at releases 0.1.0 and 0.2.0. New capabilities go in the
+ * map.
+ */
 const firstWords: readonly string[] = [newFields, serviceAddresses, volumeRecords];
 const secondWords =
   `known-data directory-owners docker-defaults route-options image-watch log-limits path-logins sinks
@@ -436,7 +442,7 @@ const secondWords =
 
 export type CellWords = Pick<CellPresence, 'knows' | 'alsoKnows' | 'capabilities'>;
 
-/** The fields of a presence that say these words. */
+/** Returns the presence fields that advertise these capabilities. */
 export function cellWords(words: readonly string[]): CellWords {
   const later = words.filter((word) => !firstWords.includes(word) && !secondWords.includes(word));
   return {
@@ -446,7 +452,7 @@ export function cellWords(words: readonly string[]): CellWords {
   };
 }
 
-/** False for a cell that is away, and while an older server has dropped its later words. */
+/** True if the cell advertises the capability, or no cell support is needed. Older servers may drop newer entries. */
 export const cellKnows = (cell: CellWords | undefined, { cells: word }: Capability): boolean =>
   word === undefined ||
   cell?.capabilities?.[word] === true ||

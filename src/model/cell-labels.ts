@@ -1,4 +1,4 @@
-/** The labels of a cell come from its settings, and from `skep host label`. Those of the command win. */
+/** A cell's labels come from its settings and from `skep host label`, which takes precedence. */
 
 interface Labelled {
   readonly labels?: Readonly<Record<string, string>> | undefined;

@@ -1,4 +1,4 @@
-/** What operators set for a cell and for the brain. It stays while the cell is away. */
+/** Operator settings for cells and the brain. They persist while a cell is offline. */
 import { z } from 'zod';
 import { networkNameSchema } from './container-network.ts';
 import { defaults } from './defaults.ts';
@@ -10,18 +10,18 @@ const who = { by: z.string(), at: z.number(), reason: z.string().default('') };
 
 export const upkeepSchema = z.object({
   kind: z.enum(['reboot', 'removal']),
-  /** The brain ends the drain when the cell reports another boot of its host. */
+  /** The leader ends the drain when the host reports a different boot ID. */
   hostBoot: z.string().optional(),
-  /** `true`: what finds no other place stops now, after its open requests. */
+  /** Whether instances that cannot be rescheduled are stopping, once their open requests finish. */
   isStopping: z.boolean().optional(),
-  /** When the host was told to reboot. */
+  /** When the reboot was requested. */
   orderedAt: z.number().optional(),
 });
 export type Upkeep = Readonly<z.infer<typeof upkeepSchema>>;
 
 export const drainSchema = z.object({
   ...who,
-  /** When instances that still run here are stopped. Absent: never. */
+  /** When remaining instances are stopped. If omitted, there is no deadline. */
   deadlineAt: z.number().optional(),
   /** Stop everything at once, without waiting for replacements. */
   force: z.boolean().default(false),
@@ -29,7 +29,7 @@ export const drainSchema = z.object({
   maxParallel: z.number().int().min(1).optional(),
   /** How many instances were here when the drain began. */
   instances: z.number().int().min(0).optional(),
-  /** When nothing was left here. The brain sets it. */
+  /** When the host became empty. Set by the leader. */
   doneAt: z.number().optional(),
   /** Present when `skep host reboot` or `skep host rm` has begun the drain. */
   upkeep: upkeepSchema.optional(),
@@ -47,16 +47,16 @@ export const cellLabelsSchema = z.record(
 export const cellSpecSchema = z.object({
   v: z.literal(1),
   cellId: cellIdSchema,
-  /** Nothing new is placed here. What runs stays. */
+  /** Prevents new workloads from being scheduled here. Running workloads are unaffected. */
   cordon: z.object(who).optional(),
-  /** Everything here moves to other cells. Replacements start first. A drained cell is cordoned too. */
+  /** Moves all workloads to other hosts, starting replacements first. A drained host is also cordoned. */
   drain: drainSchema.optional(),
-  /** Labels that operators set. They win over those from the settings of the cell. */
+  /** Labels set by operators. They override labels in the host's settings. */
   labels: cellLabelsSchema.optional(),
 });
 export type CellSpec = Readonly<z.infer<typeof cellSpecSchema>>;
 
-/** What operators set for the brain and the servers. */
+/** Cluster-wide settings for scheduling and servers. */
 export const brainSettingsSchema = z.object({
   v: z.literal(1),
   /** Maximum concurrent container starts in the cluster, or 0 for unlimited. */
@@ -83,7 +83,7 @@ export const brainSettingsSchema = z.object({
   networks: z.array(networkNameSchema).max(256).optional(),
   /** Seconds allowed for open requests to finish before the stop signal. Default: 60. */
   requestWaitSeconds: z.number().int().min(0).max(300).optional(),
-  /** Until then the storm guard replaces what is lost, because an operator confirmed the loss. */
+  /** An operator confirmed the loss, so the storm guard allows lost instances to be replaced until this time. */
   stormConfirmedUntil: z.number().optional(),
 });
 export type BrainSettings = Readonly<z.infer<typeof brainSettingsSchema>>;

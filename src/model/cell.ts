@@ -1,6 +1,6 @@
 /**
- * What a cell says about itself. This record is its presence: it ends when the cell is silent. Also here: domains, the
- * leader, and where each server answers.
+ * A cell's presence: its self-reported state, which expires if the cell stops responding. Also defines the domain,
+ * leader and server records.
  */
 
 import { z } from 'zod';
@@ -23,10 +23,10 @@ export const resourcesSchema = z.object({
 
 export const defaultZone = 'default';
 
-/** A cell that `knows` this runs each instance by its own definition, with the exact image and the entrypoint. */
+/** Capability: the cell runs each instance from its own definition, with the pinned image and entrypoint. */
 export const newFields = 'definitions';
 
-/** A cell that `knows` this gives services their names and addresses on its host. */
+/** Capability: the cell provides service names and addresses on its host. */
 export const serviceAddresses = 'services';
 
 const names = z.array(z.string()).readonly().optional();
@@ -36,31 +36,34 @@ export const stepsMax = 64;
 export const cellPresenceSchema = z.object({
   v: z.literal(1),
   cellId: cellIdSchema,
-  /** Drawn at random each time the agent starts. */
+  /** Random ID generated each time the agent starts. */
   bootId: z.string().min(1),
-  /** It changes each time the host boots. Absent: its agent is older. */
+  /** Changes each time the host boots. Not reported by older agents. */
   hostBoot: z.string().max(64).optional(),
   zone: z.string().min(1).max(128).default(defaultZone),
-  /** What workloads may use: all that the host has, less its reserve. */
+  /** Resources available to workloads: the host's total minus its reserve. */
   capacity: resourcesSchema,
-  /** Present while the host is in a Docker Swarm. `capacity` is without the memory of Swarm's containers. */
+  /** Present while the host is in a Docker Swarm. `capacity` excludes the memory of Swarm's containers. */
   swarm: z.object({ memoryMb: z.number().int().min(0) }).optional(),
-  /** MiB of memory that each container needs on top of its own limit. Absent: none. */
+  /** Memory overhead per container on top of its limit, in MiB. Default: 0. */
   overheadMemoryMb: z.number().int().min(0).optional(),
   /** Set by the host's operator: `rack: r7`. */
   labels: z.record(z.string(), z.string()).default({}),
-  /** Placement tags. Only work that asks for all of these comes here. */
+  /** Placement tags that a workload must all request to be scheduled here. */
   requiredTags: z.array(z.string()).default([]),
-  /** More placement tags. Work may ask for them. */
+  /** Additional placement tags that workloads can request. */
   optionalTags: z.array(z.string()).default([]),
   volumeDrivers: z.array(z.string()).default([]),
   /** OCI runtimes of the engine. */
   runtimes: z.array(z.string()).default([]),
-  /** Present when its agent and its engine are not root. Then it runs only tasks. `unlimited`: the limits that it cannot enforce, of `memory`, `cpu` and `pids`. */
+  /**
+   * Present if the agent and engine are rootless, in which case the host only runs tasks. `unlimited` lists the limits
+   * it cannot enforce: `memory`, `cpu` or `pids`.
+   */
   rootless: z.object({ unlimited: z.array(z.string()).max(16) }).optional(),
-  /** With Docker's `userns-remap`: the ids that root of a container has on the host, such as `300000:300000`. */
+  /** With Docker's `userns-remap`, the host UID and GID of a container's root user, such as `300000:300000`. */
   remappedTo: z.string().max(32).optional(),
-  /** Its settings for rights beyond the default. Absent: its agent is older. */
+  /** Extra privileges that the host allows. Not reported by older agents. */
   allowed: z
     .object({
       allowPrivileged: z.boolean(),
@@ -71,17 +74,17 @@ export const cellPresenceSchema = z.object({
       allowDockerRights: z.boolean().optional(),
     })
     .optional(),
-  /** Which directories of its host containers may mount. Absent: its agent is older. */
+  /** Host directories that containers can bind mount. Not reported by older agents. */
   hostMounts: hostMountsSchema.optional(),
-  /** Absent: it keeps no volumes. */
+  /** Omitted if the host does not store volumes. */
   volumeDisk: volumeDiskSchema.optional(),
-  /** The data that containers have left there in a `VOLUME` of their image. Absent: none. */
+  /** Data that containers left in an image `VOLUME` on this host, if any. */
   keptData: keptSummarySchema.optional(),
-  /** Its last runs of one-shot instances. Clients do not get them. */
+  /** Latest runs of one-shot instances. Not sent to clients. */
   runs: z.array(runSchema).max(runsMax).optional(),
-  /** How its LRPs with mounts have started last. Clients do not get them. */
+  /** The latest start of each service with mounts. Not sent to clients. */
   lastStarts: z.array(lastStartSchema).max(lastStartsMax).optional(),
-  /** GPUs (`gpu`) and named devices. `problem`: why some that should be there do not count. Absent: none. */
+  /** GPUs (`gpu`) and named devices, if any. `problem` explains why expected devices are unavailable. */
   devices: z
     .array(z.object({ name: z.string(), count: z.number().int().min(0), problem: z.string().optional() }))
     .optional(),
@@ -89,25 +92,25 @@ export const cellPresenceSchema = z.object({
   arch: z.string(),
   /** Address of the host ports. */
   address: z.string(),
-  /** Only in a mesh: where people outside it reach the ports of this host. */
+  /** The host's address for clients outside the mesh. Only set in a mesh. */
   outerAddress: z.string().max(64).optional(),
   version: z.string(),
-  /** `ok: false`: the container engine does not answer, so nothing new is placed here. */
+  /** If `ok` is false, the container engine is not responding and nothing new is scheduled here. */
   engine: z.object({ ok: z.boolean(), name: z.string(), reason: z.string().optional() }),
-  /** Whether this host can be a server, why not (`reason`), and whether it is one. Absent: its agent is older. */
+  /** Whether this host can be a server, why not (`reason`), and whether it is one. Not reported by older agents. */
   serving: z.object({ can: z.boolean(), is: z.boolean(), reason: z.string().optional() }).optional(),
-  /** `true`: the settings of this host let users open a shell on it. */
+  /** Whether the host's settings let users open a shell on it. */
   hostShell: z.boolean().optional(),
-  /** `true`: a container with a network of its own cannot forge addresses there, even with `NET_RAW`. */
+  /** Whether containers with their own network are prevented from spoofing addresses, even with `NET_RAW`. */
   bindsAddresses: z.boolean().optional(),
   failover: failoverPresenceSchema.optional(),
-  /** What the host lacks now. Absent: nothing, or its agent is older. */
+  /** Current host problems, if any. Not reported by older agents. */
   troubles: z.array(hostProblemSchema).max(32).optional(),
   /** The public addresses that it holds or could hold. */
   addresses: z.array(addressReportSchema).max(publicAddressesMax).readonly().optional(),
-  /** Images that take more than some seconds to pull here. Instances that wait for one do not count as late. */
+  /** Images that are taking more than a few seconds to pull. Instances waiting for them are not considered overdue. */
   slowImages: z.array(z.string()).optional(),
-  /** The pulls in progress. `progress` is for people, such as `3 of 7 layers, 45 of 210 MB`. */
+  /** Pulls in progress. `progress` is human-readable, such as `3 of 7 layers, 45 of 210 MB`. */
   pulls: z
     .array(z.object({ image: z.string(), progress: z.string().max(200) }))
     .max(32)
@@ -122,23 +125,23 @@ export const cellPresenceSchema = z.object({
     .array(z.object({ instanceGuid: z.string(), step: z.string().max(200) }))
     .max(stepsMax)
     .optional(),
-  /** What its release knows and the first one did not. Absent: its release is older. */
+  /** Capabilities added up to 0.1.0. Not reported by older releases. */
   knows: z.array(z.string()).optional(),
-  /** What its release knows and 0.1.0 did not. */
+  /** Capabilities added in 0.2.0. */
   alsoKnows: z.array(z.string()).optional(),
-  /** What its release knows and 0.2.0 did not. */
+  /** Capabilities added after 0.2.0. */
   capabilities: z.record(z.string(), z.boolean()).optional(),
   registeredAt: z.number(),
-  /** 3: the server that wrote this record knew that format. An older server has dropped fields. */
+  /** Set to 3 if the server that wrote this record supports format 3. Otherwise, fields may have been dropped. */
   writtenIn: z.number().int().optional(),
-  /** The same for each later format. */
+  /** Like `writtenIn`, for each later format. */
   writerFormats: z.record(z.string(), z.boolean()).optional(),
-  /** The lease that this record lives under. The cell may extend no other. */
+  /** The lease attached to this record. It is the only lease that the host can renew. */
   leaseId: z.string().optional(),
 });
 export type CellPresence = Readonly<z.infer<typeof cellPresenceSchema>>;
 
-/** How far a cell is with an image. Undefined: it does not pull it. */
+/** Returns a cell's pull progress for an image, or undefined if it is not pulling it. */
 export function pullOn(
   cells: ReadonlyMap<CellId, { readonly value: CellPresence }>,
   cellId: CellId | undefined,
@@ -147,7 +150,7 @@ export function pullOn(
   return cellId && cells.get(cellId)?.value.pulls?.find((pull) => pull.image === image)?.progress;
 }
 
-/** The step that runs in an instance or in the attempt of a task, such as `set-up step 2 (run pip)`. */
+/** Returns the current step of an instance or task attempt, such as `set-up step 2 (run pip)`. */
 export function stepOn(
   cells: ReadonlyMap<CellId, { readonly value: CellPresence }>,
   cellId: CellId | undefined,
@@ -157,47 +160,47 @@ export function stepOn(
 }
 
 /**
- * Another system keeps the LRPs of a domain up to date. While this record exists, they are: then Skep may remove
- * instances that no LRP asks for.
+ * Marks a domain as fresh: an external system is keeping its LRPs up to date. While this record exists, Skep may remove
+ * instances that no LRP requires.
  */
 export const domainSchema = z.object({
   v: z.literal(1),
   name: z.string(),
-  /** 0: it never expires. Otherwise the record ends after so many seconds. */
+  /** Seconds until the record expires, or 0 for no expiry. */
   ttlSeconds: z.number().int().min(0),
   updatedAt: z.number(),
 });
 export type Domain = Readonly<z.infer<typeof domainSchema>>;
 
-/** Who leads. The revision of this record is the fence: every write of the brain compares it. */
+/** The current leader. This record's revision is the fencing token that every brain write checks. */
 export const leaderSchema = z.object({
   v: z.literal(1),
-  /** The server's name, which is its cell id too. */
+  /** The server's name, which is also its host name. */
   server: z.string(),
   raftTerm: z.number().int(),
   since: z.number(),
 });
 export type Leader = Readonly<z.infer<typeof leaderSchema>>;
 
-/** Where the API of one server answers. The server writes it, so that cells can connect to all of them. */
+/** A server's API address. Each server writes its own record, so that cells can connect to all of them. */
 export const serverSchema = z.object({
   v: z.literal(1),
   server: z.string(),
   /** `host:port`. */
   apiAddress: z.string(),
-  /** The raft member, as etcd spells it. */
+  /** Raft member ID, in etcd's format. */
   memberId: z.string(),
   version: z.string(),
   startedAt: z.number(),
-  /** Kinds of records that its release knows and the first one did not. Absent: its release is older. */
+  /** The server's capabilities. Not reported by older releases. */
   knows: z.array(z.string()).optional(),
-  /** Other servers wrap the keys of the secrets for it. */
+  /** Used by other servers to wrap secret encryption keys for this server. */
   recipient: recipientSchema.optional(),
-  /** The revoked certificates of the store for which its etcd needs no further restart. */
+  /** Revoked store certificates that no longer require a restart of this server's etcd. */
   settledSerials: z.array(z.string()).optional(),
 });
 export type ServerRecord = Readonly<z.infer<typeof serverSchema>>;
 
-/** Only servers need these notes. With the hash of a definition, somebody could guess a password in it. */
+/** Strips fields that only servers need. A definition's hash could be used to guess a password in it. */
 export const withoutNotes = ({ runs: _runs, lastStarts: _starts, ...presence }: CellPresence): CellPresence =>
   presence;

@@ -1,4 +1,4 @@
-/** Health checks: how Skep asks an instance whether it works. */
+/** Schemas for instance health checks. */
 import { z } from 'zod';
 import { defaults } from './defaults.ts';
 
@@ -50,7 +50,7 @@ export const checkSchema = z.discriminatedUnion('kind', [
 
 const spanMs = z.number().int().min(1).max(86_400_000);
 
-/** A health check as Docker has it. What is absent comes from the image's HEALTHCHECK, or is Docker's default. */
+/** A Docker-style health check. Omitted fields come from the image's HEALTHCHECK or Docker's defaults. */
 export const healthcheckSchema = z.strictObject({
   /** `["CMD", PROGRAM, ARGUMENT…]` or `["CMD-SHELL", LINE]`. Defaults to the image's check, if any. */
   test: z

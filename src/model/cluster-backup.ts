@@ -1,4 +1,4 @@
-/** Where and when the whole cluster is backed up, and how that went. backup-manifest.ts has the layout of the target. */
+/** The target, schedule and status of cluster backups. See backup-manifest.ts for the target's layout. */
 
 import { z } from 'zod';
 import { gapSchema, targetLoginSchema } from './backup-manifest.ts';
@@ -16,11 +16,11 @@ export const clusterBackupSettingsSchema = backupSettingsSchema.pick({
 const runSchema = z.object({
   id: z.string(),
   since: z.number(),
-  /** Who asked for it. Absent: it was due. */
+  /** Who requested the run. Omitted for scheduled runs. */
   by: z.string().optional(),
-  /** `true`: the check follows, also if it is not due. */
+  /** Verifies the backup afterwards, even if no check is due. */
   mustCheck: z.boolean().optional(),
-  /** It repeats a run that began then and has left something out. So it skips the volumes that have a backup since. */
+  /** Start time of the incomplete run that this one retries. Volumes backed up since then are skipped. */
   repeats: z.number().optional(),
   /**
    * `open` checks the owner. `volumes` waits for their jobs. `store` writes the images, the store and the manifest. `tidy`
@@ -34,25 +34,25 @@ export const clusterBackupSchema = clusterBackupSettingsSchema.extend({
   v: z.literal(1),
   /** When the settings were changed. */
   since: z.number(),
-  /** This cluster writes only while the target names this id as its owner. */
+  /** This cluster only writes to the target while the target's owner has this ID. */
   owner: z.string(),
-  /** The same for one target under any address. */
+  /** Identifies the target regardless of its address. */
   repository: z.string(),
-  /** Set when the target named another owner: since when it does. */
+  /** When another owner took over the target, if one has. */
   foreignSince: z.number().optional(),
   /** The host of this cluster that the target is on. */
   localTo: z.string().optional(),
   run: runSchema.optional(),
-  /** How the last run ended. `since`: when it began, or the run that it has repeated. */
+  /** Result of the last run. `since` is its start time, or that of the run it retried. */
   ended: z
     .object({ id: z.string(), since: z.number(), at: z.number(), failure: z.string().optional() })
     .optional(),
-  /** The newest backup. `gaps` has the first few of what it lacks, and failures come first. */
+  /** The latest backup. `gaps` lists the first few omissions, failures first. */
   last: z
     .object({
       id: z.string(),
       at: z.number(),
-      /** It holds every write before this time. */
+      /** The backup includes all writes before this time. */
       oldestAt: z.number(),
       volumes: z.number().int(),
       images: z.number().int(),
@@ -79,12 +79,12 @@ export const currentFaults = ({ checked, faults, last }: ClusterBackup): string[
   ]),
 ];
 
-/** What the vault keeps for the target. The passphrase is not among it. */
+/** The target's credentials, as stored in the vault. They exclude the passphrase. */
 export const clusterBackupKeysSchema = z.object({
   login: targetLoginSchema,
-  /** A second key of `TARGET/store`. */
+  /** A second key for the `TARGET/store` repository. */
   password: z.string(),
-  /** The passwords of the other repositories follow from it. */
+  /** Used to derive the passwords of the other repositories. */
   seed: z.string(),
 });
 export type ClusterBackupKeys = Readonly<z.infer<typeof clusterBackupKeysSchema>>;

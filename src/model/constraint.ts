@@ -1,4 +1,7 @@
-/** Swarm's placement constraints, such as `node.role == manager`. Apart from the schemas, which the CLI does not load. */
+/**
+ * Swarm's placement constraints, such as `node.role == manager`. Kept separate from the schemas, which the CLI does not
+ * load.
+ */
 
 export interface Constraint {
   /** `node.role`, `node.labels.disk`. */
@@ -13,11 +16,11 @@ export const constraintRule =
 const form =
   /^\s*(node\.(?:role|hostname|id|platform\.(?:os|arch))|(?:node|engine)\.labels\.[\w./-]+)\s*([=!])=\s*([^\s=\p{Cc}][^\p{Cc}]*)$/iu;
 
-/** Undefined: it is no constraint. */
+/** Returns undefined for an invalid constraint. */
 export function parseConstraint(text: string): Constraint | undefined {
   const [, name, sign, rest = ''] = form.exec(text) ?? [];
   if (name === undefined) return undefined;
-  // Only the names of labels have capitals.
+  // Lowercase everything except the label name.
   const attribute = name.replace(/^\w+\.labels\.|^.*/i, (start) => start.toLowerCase());
   const value = rest.trim();
   if (attribute === 'node.role' && !/^(manager|worker)$/i.test(value)) return undefined;
@@ -32,12 +35,12 @@ export interface ConstrainedCell {
   readonly isServer?: boolean | undefined;
 }
 
-/** Swarm knows a CPU by the name of the kernel, and people often write that of Go. */
+/** Swarm uses the kernel's architecture names, but users often write Go's. */
 const processors: Readonly<Record<string, string>> = { x86_64: 'x64', amd64: 'x64', aarch64: 'arm64' };
 
 export const labelOf = (attribute: string): string | undefined => /^\w+\.labels\.(.+)/.exec(attribute)?.[1];
 
-/** Undefined: the cell has no such label. */
+/** Returns undefined if the cell does not have the label. */
 export function valueOn(cell: ConstrainedCell, attribute: string): string | undefined {
   const label = labelOf(attribute);
   if (label !== undefined) return Object.hasOwn(cell.labels, label) ? cell.labels[label] : undefined;
@@ -46,18 +49,18 @@ export function valueOn(cell: ConstrainedCell, attribute: string): string | unde
   return attribute === 'node.platform.arch' ? cell.arch : cell.cellId;
 }
 
-/** As in Swarm, values are compared without regard to case. */
+/** Values are case-insensitive, as in Swarm. */
 export function meets(cell: ConstrainedCell, { attribute, isEqual, value }: Constraint): boolean {
   const small = value.toLowerCase();
   const wanted = attribute === 'node.platform.arch' ? (processors[small] ?? small) : small;
   return (valueOn(cell, attribute)?.toLowerCase() === wanted) === isEqual;
 }
 
-/** The host that it names. Undefined: it is about something else. */
+/** Returns the host that the constraint refers to, if any. */
 export const hostIn = ({ attribute, value }: Constraint): string | undefined =>
   attribute === 'node.hostname' || attribute === 'node.id' ? value : undefined;
 
-/** @param heirs by the name of a host: the name that replaces it */
+/** @param heirs maps each old host name to its replacement */
 export function withHeirs(text: string, heirs: Readonly<Record<string, string>>): string {
   const constraint = parseConstraint(text);
   const host = constraint && hostIn(constraint)?.toLowerCase();

@@ -1,4 +1,4 @@
-/** The options of a container that are about names and networks. All may be absent. */
+/** Optional container settings for DNS and networking. */
 
 import { z } from 'zod';
 import { isIp } from './ip.ts';
@@ -7,7 +7,7 @@ import { serviceNameSchema } from './service.ts';
 export const hostNamePattern = /^[a-z\d_][\w-]*(\.[\w-]+)*$/i;
 const hostName = z.string().max(253).regex(hostNamePattern, 'must be a hostname, such as example.org');
 
-/** It becomes one word of host names, so capitals and dots make no difference there. */
+/** Used as a single label in hostnames, where case and dots are not significant. */
 export const networkNameSchema = z
   .string()
   .max(62, 'must be at most 62 characters')
@@ -29,7 +29,7 @@ export const containerNetworkShape = {
         aliases: z.array(serviceNameSchema).max(16).optional(),
       }),
     )
-    // Old resolvers search six domains, and the application is one.
+    // Old resolvers support six search domains, and the application uses one.
     .max(5)
     .optional(),
   /** Networks within the application. If set, it can reach only the application's services on these networks. */

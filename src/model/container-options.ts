@@ -1,4 +1,4 @@
-/** The options of a container that people know from Docker, and the devices that it asks for. All may be absent. */
+/** Docker-style container options and device requests. All are optional. */
 import { z } from 'zod';
 import { containerNetworkShape, hostNamePattern } from './container-network.ts';
 import { defaultCapabilities } from './container-rights.ts';
@@ -21,7 +21,7 @@ const ulimits = words(
   'core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack',
 );
 
-/** Each container has its own copy of these. Any other would change the host, so engines refuse it. */
+/** Namespaced sysctls. Engines reject all others, because they would affect the host. */
 const ownSysctl =
   /^(kernel\.(msgmax|msgmnb|msgmni|sem|shmall|shmmax|shmmni|shm_rmid_forced)|(net|fs\.mqueue)(\.[\w-]+)+)$/;
 const tmpfsOption =
@@ -214,10 +214,10 @@ export const updatedOptionsShape = Object.fromEntries(
   [Name in keyof Shape]: z.ZodNullable<Shape[Name]>;
 };
 
-/** The first release knows none of them. */
+/** The first release supports none of these fields. */
 export const hasOptionsOrDevices = (work: z.infer<z.ZodObject<Shape>>): boolean =>
   fields.some((name) => work[name] !== undefined);
 
-/** Only the options of an LRP or a task, without its devices. */
+/** Picks the container options of an LRP or task, excluding devices. */
 export const optionsOf = (work: ContainerOptions): ContainerOptions =>
   Object.fromEntries(Object.entries(work).filter(([name]) => Object.hasOwn(containerOptionsShape, name)));

@@ -1,8 +1,8 @@
-/** What a container may do only where the settings of a cell allow it. The auction and the cell both ask here. */
+/** Container privileges that a cell's settings must allow. Checked by both the auction and the cell. */
 
 /**
- * Docker's default rights without NET_RAW (fakes packets in the shared network), MKNOD (creates devices) and
- * AUDIT_WRITE (writes to the host's audit log). Ordinary images need the others to give up root and serve port 80.
+ * Docker's default capabilities minus NET_RAW (packet spoofing on the shared network), MKNOD (creating devices) and
+ * AUDIT_WRITE (writing to the host's audit log). Typical images need the rest to drop root and bind port 80.
  */
 export const defaultCapabilities: readonly string[] = [
   'CHOWN',
@@ -18,13 +18,15 @@ export const defaultCapabilities: readonly string[] = [
   'SYS_CHROOT',
 ];
 
-/** It could forge the source addresses that the rules trust, unless the cell binds each container to its own. */
+/**
+ * Allows spoofing the source addresses that network rules trust, unless the cell pins each container to its address.
+ */
 export const rawPackets = 'NET_RAW';
-/** What Docker gives besides. */
+/** The rest of Docker's default capabilities. */
 export const dockerCapabilities: readonly string[] = ['AUDIT_WRITE', 'MKNOD', rawPackets];
 export const newPrivileges = 'no-new-privileges=false';
 
-/** These take nothing from the host or from other containers. */
+/** These cannot affect the host or other containers. */
 const harmlessSysctls = [
   'kernel.shm_rmid_forced',
   'net.core.somaxconn',
@@ -37,28 +39,28 @@ const harmlessSysctls = [
   'net.ipv4.tcp_syncookies',
 ];
 
-/** Above 0, these give a part of what the capabilities IPC_LOCK and SYS_NICE give. */
+/** Nonzero values grant part of the IPC_LOCK or SYS_NICE capability. */
 export const guardedUlimits = ['memlock', 'nice', 'rtprio'] as const;
 
-/** The settings of a cell. */
+/** The privileges that a cell's settings allow. */
 export interface Allowed {
-  /** It includes all other rights. */
+  /** Implies all other privileges. */
   readonly allowPrivileged: boolean;
   readonly allowCapabilities?: readonly string[] | undefined;
   readonly allowSysctls?: readonly string[] | undefined;
   readonly allowUlimits?: readonly string[] | undefined;
   readonly allowOptions?: readonly string[] | undefined;
-  /** Work with `dockerDefaults` gets Docker's default rights. */
+  /** Grants Docker's default privileges to workloads with `dockerDefaults`. */
   readonly allowDockerRights?: boolean | undefined;
-  /** No setting: what the cell says about its rules. */
+  /** Whether the cell pins containers to their addresses. Reported by the cell, not configured. */
   readonly bindsAddresses?: boolean | undefined;
 }
 
 export interface ContainerRight {
   readonly setting: keyof typeof nouns;
-  /** What the setting must list. */
+  /** The entry that the setting must include. */
   readonly name: string;
-  /** `true`: it is one of Docker's default rights, so most cells allow it unlisted. */
+  /** Whether Docker grants this by default, in which case most cells allow it without listing it. */
   readonly isDockers?: boolean;
 }
 
@@ -75,7 +77,7 @@ export interface AsksRights {
   readonly sidecars?: readonly AsksRights[] | undefined;
 }
 
-/** The rights beyond the default that an LRP or a task asks for, with its sidecars. */
+/** Returns the non-default privileges that an LRP or task requests, including its sidecars. */
 export function rightsOf(work: AsksRights): ContainerRight[] {
   const { sidecars = [], networkMode } = work;
   const all = [work, ...sidecars.map((sidecar) => ({ ...sidecar, networkMode }))].flatMap(ownRightsOf);
@@ -105,7 +107,7 @@ function ownRightsOf({
     ...securityOpt,
     ...(networkMode === 'host' ? ['network=host'] : []),
     ...(pidMode === 'host' ? ['pid=host'] : []),
-    // With other drivers the engine writes to the host, or connects from there to any address.
+    // Other drivers make the engine write to the host or connect from it to arbitrary addresses.
     ...(logging && !['json-file', 'local'].includes(logging.driver) ? [`log-driver=${logging.driver}`] : []),
   ];
   for (const name of options) rights.push({ setting: 'allowOptions', name });

@@ -1,33 +1,33 @@
 /**
- * Why an instance crashed or a task failed, for programs. The cell writes it beside the sentence that people read. Code
- * that decides by it reads this cause and never the sentence.
+ * The machine-readable cause of an instance crash or task failure. The cell reports it alongside the human-readable
+ * reason, which code must never parse.
  */
 import { z } from 'zod';
 import { clipReason } from './workload.ts';
 
 /** Each code, with the fields that come with it. */
 export const crashCodes = [
-  /** The main process ended by itself. `status`, `signal`; `said`: its last lines. */
+  /** The main process exited. Sets `status`, `signal` and `said` (its last output lines). */
   'exited',
-  /** The kernel ended it, because it used more memory than its limit. Fields as for `exited`. */
+  /** Killed by the kernel for exceeding its memory limit. Same fields as `exited`. */
   'out-of-memory',
-  /** Somebody removed the container without Skep. */
+  /** The container was removed outside Skep. */
   'vanished',
   /** It did not pass its checks within `afterMs` of its start. `said`: their last output. */
   'start-timeout',
-  /** A check passed before and fails now. `said`: its output. */
+  /** A previously passing check failed. `said`: its output. */
   'check-failed',
-  /** A step of `setup` or `main` failed. `said`: which one, and why. `status`: that of its process. */
+  /** A `setup` or `main` step failed. `said`: which step, and why. `status`: its exit status. */
   'step-failed',
-  /** A task ended well, but the cell cannot read its result file. `said`: why. */
+  /** A task succeeded, but the cell cannot read its result file. `said`: the error. */
   'no-result',
-  /** This and all that follow: the process never started. `said`: what the engine answered. */
+  /** For this and all following codes, the process never started. `said`: the engine's error. */
   'image-not-found',
-  /** The registry wants a login. Some registries say the same when there is no such image. */
+  /** The registry requires credentials. Some registries also report this for a missing image. */
   'image-login',
-  /** The registry does not answer, or limits how much may be pulled. */
+  /** The registry is unreachable or is rate limiting pulls. */
   'image-unreachable',
-  /** No image can have this name. */
+  /** The image name is invalid. */
   'image-name',
   /** The image is made for another CPU architecture. */
   'image-platform',
@@ -47,9 +47,9 @@ export const hasStarted = (code: string | undefined): boolean =>
   (crashCodes as readonly (string | undefined)[]).indexOf(code) < crashCodes.indexOf('image-not-found');
 
 export const crashCauseSchema = z.object({
-  /** One of `crashCodes`, or a code of a later release: treat that as any other crash. */
+  /** One of `crashCodes`. Treat unknown codes from later releases as a generic crash. */
   code: z.string(),
-  /** The sidecar that it happened to. Absent: the main container. */
+  /** The sidecar that crashed. Omitted for the main container. */
   sidecar: z.string().max(63).optional(),
   /** The step that ran out of memory, such as `set-up step 2 (run pip)`. */
   step: z.string().max(200).optional(),
@@ -60,18 +60,21 @@ export const crashCauseSchema = z.object({
   /** The host port that was in use. */
   port: z.number().int().optional(),
   afterMs: z.number().optional(),
-  /** Text of the process, of its checks or of the engine. */
+  /** Output from the process, its checks or the engine. */
   said: z.string().optional(),
-  /** `true`: it ended while the cell did not watch its engine. */
+  /** Whether it exited while the agent was not watching the engine. */
   isUnseen: z.boolean().optional(),
-  /** The one line of its output that says why it ended. Absent: there is none, or the cell is older. */
+  /** The output line that explains the exit, if any. Not reported by older agents. */
   line: z.string().max(400).optional(),
 });
 
-/** A cell also says when the container ended, because its report may come much later. Only the event keeps that. */
+/**
+ * Cells also report when the container exited, because the report may arrive much later. Only the event stores that
+ * time.
+ */
 export const reportedCauseSchema = crashCauseSchema.extend({
   endedAt: z.number().optional(),
-  /** No container has run, because an earlier one has done its work. */
+  /** No container ran, because an earlier one had already completed the work. */
   isEarlier: z.boolean().optional(),
 });
 export type CrashCause = Readonly<z.infer<typeof reportedCauseSchema>>;
@@ -81,18 +84,18 @@ export type KnownCause = CrashCause & { readonly code: CrashCode };
 
 const neverRanCodes: ReadonlySet<string> = new Set(crashCodes.slice(crashCodes.indexOf('image-not-found')));
 
-/** Its process never started, so it has no output. */
+/** True if the process never started, and so has no output. */
 export const neverRan = (cause: CrashCause | undefined): boolean =>
   cause !== undefined && neverRanCodes.has(cause.code);
 
-/** Whether `said` is what the process wrote. Otherwise it is the answer of a check, a step or the engine. */
+/** Whether `said` is the process's own output, as opposed to that of a check, a step or the engine. */
 export const saysOutput = ({ code }: CrashCause): boolean => code === 'exited' || code === 'out-of-memory';
 
-/** The program ended without an error. Such a program should be a task and not an LRP. */
+/** True if the program exited successfully, which suggests that it should be a task instead of an LRP. */
 export const endedByItself = (cause: CrashCause | undefined): boolean =>
   cause?.code === 'exited' && cause.status === 0;
 
-/** After SIGKILL or SIGTERM, and what an engine reports after a power cut. */
+/** Exit statuses after SIGKILL and SIGTERM, and those that engines report after a power cut. */
 const shutdownStatuses: readonly number[] = [137, 143, 255, -1];
 
 /** With any other status, the container crashed while the agent was down. */
@@ -102,7 +105,7 @@ export const wentDownWithHost = ({
 }: Pick<CrashCause, 'status' | 'isUnseen'> = {}): boolean =>
   isUnseen === true && (status === undefined || shutdownStatuses.includes(status));
 
-/** The field for a record, cut to the length that a reason may have. Older cells send no cause. */
+/** Returns the `crashCause` field to store, truncated to the reason limit. Older cells send no cause. */
 export function recordedCause(cause: CrashCause | undefined): { readonly crashCause?: CrashCause } {
   if (cause === undefined) return {};
   const { endedAt: _, isEarlier: _earlier, ...kept } = cause;

@@ -1,4 +1,4 @@
-/** Where an LRP crashed lately: what is kept, and when a cell counts as faulty. */
+/** Tests crash history retention and the detection of faulty cells. */
 import { describe, expect, test } from 'vitest';
 import { buildActual, builtAt } from '../../test/kit/builders.ts';
 import { type ActualLrp, actualLrpSchema, claim, crash } from './actual-lrp.ts';
@@ -9,8 +9,8 @@ const a = 'a' as CellId;
 const minute = 60_000;
 const history = (...agoMs: number[]) => agoMs.map((ago) => ({ cellId: a, at: builtAt - ago }));
 
-describe('the history of an instance', () => {
-  test('grows with each crash, and every new claim keeps it', () => {
+describe('instance crash history', () => {
+  test('records each crash and survives new claims', () => {
     let lrp: ActualLrp = buildActual();
     for (let count = 1; count <= 3; count++) {
       const key = { cellId: a, instanceGuid: `i-${count}` as InstanceGuid };
@@ -22,7 +22,7 @@ describe('the history of an instance', () => {
     expect(lrp.crashes).toEqual([1, 2, 3].map((ms) => ({ cellId: 'a', at: builtAt + ms })));
     expect(actualLrpSchema.parse(lrp).crashes).toEqual(lrp.crashes);
   });
-  test('forgets what is older than five minutes, and keeps no more than five', () => {
+  test('retains at most five crashes from the last five minutes', () => {
     expect(withCrash(history(6 * minute, 5 * minute), a, builtAt)).toEqual(history(5 * minute, 0));
     expect(withCrash(history(5, 4, 3, 2, 1), a, builtAt)).toEqual(history(4, 3, 2, 1, 0));
   });

@@ -1,16 +1,16 @@
 /**
- * Where an instance crashed lately. An LRP that keeps crashing on a cell goes back there only when no other cell can
- * take it. The history is in the record, so a new leader knows it too.
+ * Where an instance crashed recently. An LRP that keeps crashing on a cell only returns there as a last resort. The
+ * history is stored in the record, so it survives a leader change.
  */
 import { z } from 'zod';
 import { defaults } from './defaults.ts';
 import { type CellId, cellIdSchema, type Millis } from './ids.ts';
 
 export const crashHistorySchema = z.array(z.object({ cellId: cellIdSchema, at: z.number() }));
-/** Oldest first. It holds no more crashes than are needed to call a cell faulty. */
+/** Oldest first. Capped at the number of crashes needed to mark a cell as faulty. */
 export type CrashHistory = z.infer<typeof crashHistorySchema>;
 
-/** Adds a crash and removes those that are too old or too many. */
+/** Adds a crash and prunes expired or excess entries. */
 export function withCrash(
   history: Readonly<CrashHistory> | undefined,
   cellId: CellId,
@@ -21,9 +21,9 @@ export function withCrash(
 }
 
 /**
- * The cells where instances of one LRP crashed too often lately, and how often.
+ * Returns the cells where an LRP has recently crashed too often, with their crash counts.
  *
- * @param histories those of its instances
+ * @param histories the crash history of each instance
  */
 export function faultyCells(
   histories: Iterable<Readonly<CrashHistory> | undefined>,

@@ -1,4 +1,4 @@
-/** When the crashes of an instance count as a loop. */
+/** Crash loop detection. */
 import type { ActualLrp } from './actual-lrp.ts';
 import { defaults } from './defaults.ts';
 import type { RestartPolicy } from './definition.ts';
@@ -9,7 +9,7 @@ import { crashBackoffMs } from './restart-policy.ts';
 export const hasCrashedOften = ({ crashCount }: ActualLrp): boolean =>
   crashCount >= defaults.crashImmediateRestarts;
 
-/** It stays true through each pause and each new start, until the instance has run for five minutes. */
+/** Stays true across backoffs and restarts, until the instance has run for five minutes. */
 export function isInCrashLoop(lrp: ActualLrp, now: Millis, policy?: RestartPolicy): boolean {
   const { state, since, crashCount, crashes } = lrp;
   if (!hasCrashedOften(lrp) || state === 'COMPLETED' || lrp.retire !== undefined) return false;

@@ -1,5 +1,5 @@
 import type { ActualLrp } from './actual-lrp.ts';
 
-/** The count cannot tell, because a replacement continues that of the instance before it. */
+/** Uses timestamps, because a replacement inherits the previous instance's crash count. */
 export const hasCrashedSince = ({ crashes = [] }: Pick<ActualLrp, 'crashes'>, time: number): boolean =>
   crashes.some(({ at }) => at >= time);

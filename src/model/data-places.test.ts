@@ -25,11 +25,11 @@ test.each([
   ['a:/a', 'a/x:/a', ['volume a']],
   ['a:/a', 'a:/a b:/a/x', ['volume a/x']],
   ['/srv/a:/a', 'a:/a', ['host directory /srv/a']],
-])('from %s to %s it leaves %j', (before, after, left) => {
+])('changing mounts from %s to %s leaves %j behind', (before, after, left) => {
   expect(mountsLeft(userOf(before), userOf(after)).map(placeText)).toEqual(left);
 });
 
-test('a tmpfs covers data too', () => {
+test('detects data hidden by a new tmpfs', () => {
   const before = userOf('a:/a');
   expect(mountsLeft(before, { ...before, tmpfs: [{ path: '/a/x' }] }).map(placeText)).toEqual(['volume a/x']);
 });
@@ -40,7 +40,7 @@ test.each([
   ['/etc/ssl:/t:ro', 0],
   ['/etc/letsencrypt:/t', 1],
   ['/usr/local/pgsql:/t', 1],
-])('%s is %d places of data', (mount, count) => {
+])('%s has %d data locations', (mount, count) => {
   expect(dataPlaces(userOf(mount))).toHaveLength(count);
 });
 

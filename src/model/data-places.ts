@@ -1,20 +1,23 @@
-/** Every place where an instance or a task has data. Plans and guards ask here, so none forgets a container or a kind. */
+/**
+ * Lists every location where an instance or task stores data. Shared by plans and guards, so that none misses a
+ * container or mount type.
+ */
 import { isWithin, systemPath } from './host-mounts.ts';
 import { type ImageData, type Mounted, pathIn } from './image-data.ts';
 import type { Mount } from './mount.ts';
 import { type Mounting, volumeText } from './volume-use.ts';
 
 export interface DataPlace {
-  /** `host`: a directory or file of the host. `image`: a `VOLUME` of the image that no volume holds. */
+  /** `host`: a bind mount. `image`: an image `VOLUME` that is not backed by a volume. */
   readonly kind: Mount['kind'] | 'image';
-  /** Undefined: the main container. */
+  /** Undefined for the main container. */
   readonly sidecar: string | undefined;
   /** Path inside the container. */
   readonly path: string;
-  /** Where it lies: the volume with its subpath, or the path on the host. For a `VOLUME` it is `path`. */
+  /** The volume and subpath, or the host path. For an image `VOLUME`, the same as `path`. */
   readonly source: string;
   readonly isWritten: boolean;
-  /** Undefined: nobody knows the cell, or it is a volume, which brings its users to its home. */
+  /** Undefined if the cell is unknown, and for volumes, whose workloads follow them to their home cell. */
   readonly cellId: string | undefined;
 }
 
@@ -23,13 +26,13 @@ export interface DataUser extends Mounted, Pick<Mounting, 'domain' | 'everyCell'
   readonly sidecars?: readonly (Mounted & { readonly name: string })[] | undefined;
 }
 
-/** What is known of one instance. */
+/** The cell and image data of an instance, if known. */
 export interface DataLocation {
   readonly cellId?: string | undefined;
   readonly imageData?: ImageData | undefined;
 }
 
-/** People often mount these without `:ro`. They are parts of the host, and no data of an application. */
+/** System paths that are often mounted without `:ro` but hold no application data. */
 const hostPart =
   /^\/((proc|sys|dev|run|lib\/modules|var\/(run|log|lib\/docker))(\/|$)|etc\/(localtime|timezone)$|$)/;
 
@@ -46,7 +49,10 @@ function sourceOf({ domain, everyCell }: DataUser, mount: Mount): string {
 export const containerOf = (user: DataUser, sidecar: string | undefined): Mounted =>
   sidecar === undefined ? user : (user.sidecars?.find(({ name }) => name === sidecar) ?? {});
 
-/** The places of all its containers. A `VOLUME` that joins the volume above it is a part of that volume. */
+/**
+ * Returns the data locations of all containers. An image `VOLUME` merged into a parent volume is treated as part of
+ * that volume.
+ */
 export function dataPlaces(user: DataUser, { cellId, imageData }: DataLocation = {}): DataPlace[] {
   const containers = [undefined, ...(user.sidecars ?? []).map(({ name }) => name)];
   const mounted = containers.flatMap((sidecar) =>
@@ -72,7 +78,7 @@ function mountPaths(user: DataUser, sidecar: string | undefined): string[] {
   return [...mounts, ...tmpfs].map(({ path }) => path);
 }
 
-/** Returns a function that says which data a container finds at a path. The nearest mount above the path decides. */
+/** Returns a function that resolves a container path to its data, using the closest enclosing mount. */
 function dataFinder(user: DataUser) {
   const places = dataPlaces(user);
   return (sidecar: string | undefined, path: string): DataPlace | undefined => {
@@ -83,7 +89,7 @@ function dataFinder(user: DataUser) {
   };
 }
 
-/** The mounted data that `after` no longer finds at its path: the mount is gone, leads elsewhere, or a new one covers it. */
+/** Returns mounted data that `after` no longer sees at its path, because the mount was removed, changed or shadowed. */
 export function mountsLeft(before: DataUser, after: DataUser): DataPlace[] {
   const findBefore = dataFinder(before);
   const findAfter = dataFinder(after);
@@ -100,7 +106,7 @@ export function mountsLeft(before: DataUser, after: DataUser): DataPlace[] {
   });
 }
 
-/** A place of `first` that both would write. Each container has `VOLUME`s of its own, so those never count. */
+/** Returns a location in `first` that both would write to. Image `VOLUME`s are per container, so they are ignored. */
 export function writtenByBoth(first: DataUser, second: DataUser): DataPlace | undefined {
   const written = (user: DataUser) => dataPlaces(user).filter(({ isWritten }) => isWritten);
   const overlap = (a: DataPlace, b: DataPlace) =>
@@ -121,6 +127,6 @@ export function placeText(place: DataPlace): string {
   }
 }
 
-/** A place outside volumes that only one container of an instance may have at a time. */
+/** Returns a writable non-volume location, which only one container of an instance may use at a time. */
 export const writtenOnCell = (user: DataUser, location: DataLocation): DataPlace | undefined =>
   dataPlaces(user, location).find(({ kind, isWritten }) => kind !== 'volume' && isWritten);

@@ -4,43 +4,43 @@ export const defaults = {
   heartbeatMs: 2_000,
   presenceTtlMs: 6_000,
   /**
-   * The lease of a cell ends early when its host has been silent for so long. Its neighbours need 0.7 s to notice, so
-   * a cell may still be cut off for three seconds.
+   * A cell's lease ends early once its host is unresponsive for this long. Peers take 0.7 s to notice, so a cell still
+   * survives a three-second partition.
    */
   silentHostMs: 3_000,
-  /** During an upgrade the agent of a host is away on purpose, and on a busy machine for long. */
+  /** An upgrade takes the agent offline, possibly for a long time on a busy machine. */
   upgradePresenceTtlMs: 90_000,
   leaderLeaseMs: 3_000,
   /**
-   * The lease of a leader whose own member leads Raft. The next leader need not wait for it, unless only the agent
-   * died. It is long enough for a leader that decides about 250,000 instances.
+   * The lease of a leader whose etcd member is the Raft leader. A successor only waits for it if just the agent died.
+   * Long enough for a leader managing 250,000 instances.
    */
   raftLeaderLeaseMs: 5_000,
-  /** How often a server asks its member who leads while etcd logs nothing. Each call costs a millisecond. */
+  /** How often a server polls its etcd member for the Raft leader while etcd logs nothing. Each call costs 1 ms. */
   raftStatusPollMs: 500,
-  /** The first wait after etcd has logged something. It doubles with each call. */
+  /** Initial poll delay after etcd logs something. Doubles with each poll. */
   raftStirredPollMs: 10,
   /**
-   * How often a leader asks whether it still leads. This may be slow: the fence protects the store from a former
+   * How often a leader confirms its leadership. Can be infrequent, because fencing protects the store from a former
    * leader.
    */
   raftLeadingPollMs: 2_000,
-  /** Other loops of a server use the election's last answer while it is younger than this. */
+  /** How long a server's other loops reuse the election's last Raft status. */
   raftStatusAgeMs: 3_000,
   etcdHeartbeatMs: 100,
-  /** A leader whose disk needs longer for one write may lose its place. */
+  /** A leader may lose leadership if one disk write takes longer than this. */
   etcdElectionMs: 500,
   etcdStopMs: 10_000,
   etcdCallMs: 5_000,
   /** Enough for a database of 8 GiB, its quota, on a slow disk. */
   defragmentMs: 600_000,
   etcdProbeMs: 1_000,
-  /** A founding member that has never served by then, and says that nobody votes, is started from the beginning. */
+  /** A founding member is recreated if it has never served by this time and reports no voters. */
   etcdFirstServiceMs: 5_000,
   etcdLogMaxBytes: 20 * 1024 * 1024,
   /**
-   * How long a leader continues when its etcd member does not confirm that it leads. The fence prevents harm, so this
-   * only ends useless work. It took 7.5 s on a host whose two cores had seven busy processes.
+   * How long a leader continues without confirmation from its etcd member. Fencing prevents harm, so this only stops
+   * wasted work. Confirmation took 7.5 s on a two-core host with seven busy processes.
    */
   leaderBlindMs: 15_000,
   leaderKeyPollMs: 1_000,
@@ -48,17 +48,17 @@ export const defaults = {
   leaderKeySweepMs: 10_000,
   leadReturnMs: 5_000,
   serversMax: 7,
-  /** How often the leader looks at the servers. It looks more often while one is added or removed. */
+  /** How often the leader checks the servers. The shorter interval applies while one is being added or removed. */
   serverLookMs: 2_000,
   serverChangeLookMs: 500,
-  /** The leader replaces a server that is silent for so long, unless the settings say otherwise. */
+  /** Default delay before the leader replaces an unresponsive server. */
   serverReplaceAfterMs: 10 * 60_000,
-  /** A host must be there for so long before it can become a server. */
+  /** How long a host must be online before it can become a server. */
   serverSettleMs: 3_000,
-  /** A change of the servers that takes longer is given up. A host that cannot become a server gives up earlier. */
+  /** Timeout for a server membership change. A host that fails to start as a server times out earlier. */
   serverChangeDeadlineMs: 5 * 60_000,
   serverStartDeadlineMs: 4 * 60_000,
-  /** How long the leader waits before it tries a host again that could not become a server. */
+  /** Delay before retrying a host that failed to become a server. */
   serverRetryAfterMs: 30 * 60_000,
   convergeDebounceMs: 50,
   convergeMaxDelayMs: 1_000,
@@ -69,63 +69,60 @@ export const defaults = {
   crashBackoffMaxMs: 16 * 60_000,
   crashGiveUpCount: 200,
   crashResetAfterMs: 5 * 60_000,
-  /** An LRP that crashes so often on one cell within the window goes there only when no other cell can take it. */
+  /** After this many crashes on a cell within the window, an LRP is only placed there as a last resort. */
   faultyCellCrashes: 5,
   faultyCellWindowMs: 5 * 60_000,
   checkFirstPauseMs: 100,
   checkUnhealthyIntervalMs: 2_000,
   checkHealthyIntervalMs: 30_000,
   checkTimeoutMs: 1_000,
-  /** So many failures in a row end a healthy instance. The first one is repeated after `checkRepeatMs`. */
+  /** Consecutive failures that stop a healthy instance. The first failure is retried after `checkRepeatMs`. */
   checkFailures: 3,
   checkRepeatMs: 5_000,
   startTimeoutMs: 60_000,
-  /** Lists call a start late after this. */
+  /** Listings show a start as late after this long. */
   startLateMs: 60_000,
   stopGraceMs: 10_000,
-  /** How long an instance may finish the requests of routes, before it gets its stop signal. */
+  /** Time for an instance to finish routed requests before it gets its stop signal. */
   requestWaitMs: 60_000,
   claimDeadlineMs: 10 * 60_000,
-  /** On top of the time that an instance has to stop. After that the event log says that the cell did not stop it. */
+  /** Added to an instance's grace period. After that, an event reports that the cell failed to stop it. */
   stopDeadlineMs: 10 * 60_000,
-  /** Instances that still run on a drained cell after this are stopped, unless the operator says otherwise. */
+  /** Default time after which instances still running on a draining cell are stopped. */
   drainDeadlineMs: 60 * 60_000,
-  /** During an update, a new instance must be healthy for so long before the next one is replaced. */
+  /** How long a new instance must stay healthy before an update replaces the next. */
   updateSteadyMs: 10_000,
-  /** The replacement of one instance must be healthy after this. */
+  /** Timeout for each replacement to become healthy. */
   updateTimeoutMs: 5 * 60_000,
-  /** The command before an update is cancelled after this. A longer `timeoutMs` of the update gives it more. */
+  /** Timeout for the pre-update command. A longer `timeoutMs` on the update extends it. */
   updateBeforeMs: 60 * 60_000,
-  /** The new instances are watched for so long after the last one was replaced. */
+  /** How long new instances are monitored after the last replacement. */
   updateWatchMs: 60_000,
-  /** Without a check, a replacement must run for so long before the next instance is replaced. */
+  /** How long a replacement without health checks must run before the next instance is replaced. */
   rolloutSteadyMs: 2_000,
-  /** Clients have this long to turn away from an old instance before it stops. */
+  /** Time for clients to stop using an old instance before it stops. */
   turnAwayMs: 2_000,
-  /** How often the brain looks whether all hosts follow a change of a service, while an instance waits for that. */
+  /** How often the brain checks that all hosts have applied a service change that an instance is waiting on. */
   routesPollMs: 50,
-  /** The auction has this long to find room before an old instance stops for its replacement. */
+  /** Time for the auction to find capacity before an old instance stops to free it. */
   rolloutCrowdedMs: 1_000,
-  /** How long everybody can see how a restart ended. */
+  /** How long the result of a restart remains visible. */
   rolloutKeptMs: 10 * 60_000,
-  /**
-   * The clocks of servers differ by less. A time that lies further in the future was recorded before the clock was set
-   * back.
-   */
+  /** Maximum clock skew between servers. A timestamp further in the future predates a clock reset. */
   clockErrorMs: 60_000,
-  /** Cells that are lost within this time count as lost at once. */
+  /** Cell losses within this window are treated as simultaneous. */
   stormWindowMs: 60_000,
   stormMinCells: 3,
   /** How long a lost cell stays in the list. */
   lostCellKeptMs: 7 * 24 * 60 * 60_000,
-  /** How long a confirmed loss counts, unless the operator says otherwise. */
+  /** Default duration of an operator's confirmation of a loss. */
   stormConfirmMs: 10 * 60_000,
   taskKeptMs: 120_000,
   /** The newest failed tasks stay longer, with their logs, but give up their names after `taskKeptMs`. */
   failedTaskKeptMs: 7 * 24 * 60 * 60_000,
   failedTasksMax: 1_000,
   taskResolvingMs: 30_000,
-  /** For so long a failed task is news. */
+  /** How long a task failure is reported as recent. */
   taskFailureNewsMs: 24 * 60 * 60_000,
   taskPendingExpiryMs: 30 * 60_000,
   taskMaxRejections: 3,
@@ -134,22 +131,19 @@ export const defaults = {
   annotationMaxBytes: 10_240,
   routesMaxBytes: 131_072,
   eventsMax: 10_000,
-  /** From the first number on, repeated events are dropped until the second is left. */
+  /** At `eventsCrowded` events, repeated ones are dropped until `eventsThinned` remain. */
   eventsCrowded: 9_000,
   eventsThinned: 8_000,
   slowConsumerMaxPending: 1_024,
   apiDeadlineMs: 10_000,
-  /** How long a server waits for a slow store, to read for a change and again to write it. */
+  /** Store timeout for a change, applied once to the read and once to the write. */
   changeDeadlineMs: 25_000,
-  /** How long a client waits for the answer to a change. It is longer, so that the client learns the outcome. */
+  /** Client timeout for a change. Longer than the server's, so that the client learns the outcome. */
   changeCallMs: 75_000,
-  /** One call to the store. It is shorter than an API call, so that the reason still reaches the client. */
+  /** Timeout for one store call. Shorter than the API timeout, so that the error reaches the client. */
   storeDeadlineMs: 5_000,
   cellRequestDeadlineMs: 5_000,
-  /**
-   * For reports of cells. They queue at the server when many instances start, and sending one again would make the
-   * queue longer.
-   */
+  /** Cell reports queue on the server when many instances start, and early retries would lengthen the queue. */
   cellReportDeadlineMs: 30_000,
   localRestartAfterMs: 5_000,
   /** How long an instance waits for its dependencies outside a deployment. */
@@ -157,21 +151,21 @@ export const defaults = {
   /** With `autoRebalance`: how often the brain moves instances, and how many at a time. */
   autoRebalanceEveryMs: 10 * 60_000,
   autoRebalanceMoves: 20,
-  /** How long the server waits before it works out again which losses the cluster would survive. */
+  /** Minimum interval between recomputing which failures the cluster would survive. */
   survivalEveryMs: 5_000,
-  /** It begins when nothing has changed for this long, or when the first change is older than `survivalMaxDelayMs`. */
+  /** The analysis starts after this long without changes, or `survivalMaxDelayMs` after the first change. */
   survivalQuietMs: 500,
   survivalMaxDelayMs: 15_000,
-  /** It works for so long at a time, and then pauses. */
+  /** The analysis runs in slices of this length, with pauses in between. */
   survivalSliceMs: 8,
   survivalPauseMs: 40,
-  /** The pause while the server is busy. A pause that ends late shows that it is. */
+  /** The pause while the server is busy, which is detected by a timer firing late. */
   survivalBusyPauseMs: 1_000,
   txnMaxItems: 1_000,
   pageSize: 1_000,
   /**
-   * For listings. For each page, etcd walks its index to the end of the range. 450,000 records took minutes with pages
-   * of 1,000, and take 20 s with these.
+   * For each page, etcd walks its index to the end of the range. Listing 450,000 records takes minutes with pages of
+   * 1,000, and 20 s with this size.
    */
   listPageSize: 10_000,
 } as const;

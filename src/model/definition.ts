@@ -1,6 +1,6 @@
 /**
- * What an LRP runs. A definition has a number and never changes, so that two of them can run side by side while the
- * instances are replaced. The LRP names the number that should run, and each instance names the one that it runs.
+ * What an LRP runs. Definitions are numbered and immutable, so two can run side by side during an update. The LRP
+ * stores the desired number, and each instance stores the number it runs.
  */
 import { z } from 'zod';
 import { checkSchema, healthcheckSchema } from './check.ts';
@@ -29,7 +29,7 @@ export type RestartPolicy = Readonly<z.infer<typeof restartPolicySchema>>;
 
 export const definitionShape = {
   ...containerShape,
-  /** The exact image, as its registry named it. All cells run this one, even when the name gets a new image. */
+  /** The image's registry digest. All hosts run this image, even if the tag later moves. */
   imageDigest: z
     .string()
     .regex(/^sha256:[a-f0-9]{64}$/)
@@ -83,33 +83,36 @@ export const definitionSchema = z.object({
   v: z.literal(1),
   guid: processGuidSchema,
   number: definitionNumberSchema,
-  /** That of its LRP. An LRP that was removed and created again has other definitions. */
+  /** The service's epoch. A service that is removed and recreated gets new definitions. */
   epoch: z.string().min(1),
-  /** When somebody wrote it, in ms since 1970. */
+  /** When it was created, in ms since 1970. */
   at: z.number(),
-  /** Who wrote it. Empty: nobody knows any more. */
+  /** Who created it. Empty if unknown. */
   by: z.string(),
-  /** What its author said about it. */
+  /** The author's message. */
   message: z.string().default(''),
-  /** Why the LRP returned from it to the one before. This is not part of what runs. `neverRan`: it had no container. */
+  /**
+   * Why the service was rolled back from this definition. Metadata only. `neverRan` means that no container was
+   * created.
+   */
   failed: z.object({ at: z.number(), text: z.string(), neverRan: z.boolean().optional() }).optional(),
 });
 export type Definition = Readonly<z.infer<typeof definitionSchema>>;
 
-/** The fields that say what runs. */
+/** The fields that define what runs. */
 export type Defined = Pick<Definition, keyof typeof definitionShape>;
 export const definedFields = Object.keys(definitionShape) as readonly (keyof Defined)[];
 
-/** How many definitions of an LRP are kept, with the one that runs. */
+/** Number of definitions retained per LRP, including the current one. */
 export const definitionsKept = 20;
 
-/** Only the fields that say what runs. */
+/** Picks the fields that define what runs. */
 export function definedBy(source: Defined): Defined {
   const fields = definedFields.flatMap((name) => (source[name] === undefined ? [] : [[name, source[name]]]));
   return Object.fromEntries(fields) as Defined;
 }
 
-/** What has a definition, without what it runs. A field that is absent in another definition must not stay. */
+/** Strips all definition fields, so that none carries over to a definition that omits it. */
 export function withoutDefinition<T extends Defined>(source: T): Omit<T, keyof Defined> {
   const names: readonly string[] = definedFields;
   return Object.fromEntries(Object.entries(source).filter(([name]) => !names.includes(name))) as Omit<

@@ -21,7 +21,7 @@ const refusedField = (input: object): string | undefined => {
   return parsed.success ? undefined : parsed.error.issues[0]?.path.join('.');
 };
 
-it('another definition leaves nothing of the one before', () => {
+it('a new definition keeps no fields from the previous one', () => {
   const lrp = desireLrp({ ...spec, instances: 3, entrypoint: ['/bin/web'] }, 1, 'epoch');
   const next = redefineLrp(lrp, definedBy(spec), 2, 5);
   expect(next).toEqual({
@@ -32,8 +32,8 @@ it('another definition leaves nothing of the one before', () => {
   });
 });
 
-describe('what may be desired', () => {
-  it.each(['a b', 'a/b', 'a,b', 'a.b', 'ü', ''])('[diego 2] the guid %j is refused', (guid) => {
+describe('spec validation', () => {
+  it.each(['a b', 'a/b', 'a,b', 'a.b', 'ü', ''])('[diego 2] rejects the guid %j', (guid) => {
     expect(refusedField({ guid })).toBe('guid');
   });
 
@@ -55,52 +55,52 @@ describe('what may be desired', () => {
     [{ annotation: 'ü'.repeat(5_121) }, 'annotation'],
     [{ routes: { router: 'x'.repeat(131_072) } }, 'routes'],
     [{ memory: 5 }, ''],
-  ])('%j is refused', (input, field) => {
+  ])('rejects %j', (input, field) => {
     expect(refusedField(input)).toBe(field);
   });
 
   it.each([{ instances: 0 }, { memoryMb: 0 }, { maxPids: 0 }, { annotation: 'x'.repeat(10_240) }])(
-    '%j is fine',
+    'accepts %j',
     (input) => {
       expect(refusedField(input)).toBeUndefined();
     },
   );
 
-  it('[diego 187] ports keep their order and lose their repeats', () => {
+  it('[diego 187] deduplicates ports and preserves their order', () => {
     expect(desiredLrpSpecSchema.parse({ ...spec, ports: [9, 8, 9] }).ports).toEqual([9, 8]);
   });
 
-  it('[diego 154] a check fills in path and time-out', () => {
+  it('[diego 154] applies the default check path, timeout and interval', () => {
     const [check] = desiredLrpSpecSchema.parse({ ...spec, checks: [{ kind: 'http', port: 80 }] }).checks;
     expect(check).toMatchObject({ path: '/', timeoutMs: 1_000, intervalMs: 30_000 });
   });
 });
 
-describe('an LRP over time', () => {
+describe('LRP lifecycle', () => {
   const lrp = desireLrp(spec, 5, 'e1');
 
-  it('is a record that the store accepts', () => {
+  it('a new LRP passes the record schema', () => {
     expect(desiredLrpSchema.safeParse(lrp).success).toBe(true);
   });
 
-  it('an empty update raises the modification index and nothing else', () => {
+  it('an empty update only changes the modification index and timestamp', () => {
     expect(updateLrp(lrp, {}, 9)).toEqual({ ...lrp, modificationIndex: 1, updatedAt: 9 });
   });
 
-  it('removing it wants no instance and keeps the definition', () => {
+  it('a removed LRP has no desired instances but keeps its instance count', () => {
     const removed = removeLrp(updateLrp(lrp, { instances: 4 }, 6), 9);
     expect([wantedInstances(removed), removed.instances, removed.removedAt]).toEqual([0, 4, 9]);
     expect([...wantedIndexes(removed)]).toEqual([]);
   });
 
-  it('wants the indexes from 0', () => {
+  it('desired indexes start at 0', () => {
     const three = updateLrp(lrp, { instances: 3 }, 6);
     expect([...wantedIndexes(three)]).toEqual([0, 1, 2]);
     expect([isWanted(three, 2), isWanted(three, 3)]).toEqual([true, false]);
     expect([indexesText(three), indexesText(lrp)]).toEqual(['0 to 2', '0']);
   });
 
-  it('with an instance on every cell, wants the indexes that belong to a cell', () => {
+  it('with everyCell, only indexes assigned to a cell are desired', () => {
     const cells = ['a', null, 'c', 'd'] as (CellId | null)[];
     const every = assignCells({ ...lrp, everyCell: true }, cells, 7);
     expect([...wantedIndexes(every)]).toEqual([0, 2, 3]);

@@ -58,13 +58,13 @@ export const updatedFieldsSchema = z.strictObject({
   image: imageReferenceSchema.optional(),
   pull: shape.pull.nullable(),
   action: shape.action.unwrap().optional(),
-  // Null: none.
+  // Use `null` to clear it.
   setup: shape.setup.nullable(),
   main: shape.main.nullable(),
-  // Null: the image's own.
+  // Use `null` for the image's entrypoint.
   entrypoint: shape.entrypoint.nullable(),
   env: shape.env.unwrap().optional(),
-  // Null or an empty list: none.
+  // Use `null` or an empty list to clear it.
   secrets: shape.secrets.nullable(),
   files: shape.files.nullable(),
   mounts: shape.mounts.nullable(),
@@ -77,18 +77,18 @@ export const updatedFieldsSchema = z.strictObject({
   ...updatedOptionsShape,
   labels: shape.labels.unwrap().optional(),
   ports: shape.ports.unwrap().optional(),
-  // Null: none.
+  // Use `null` to clear it.
   expose: shape.expose.nullable(),
   checks: shape.checks.unwrap().optional(),
   healthcheck: shape.healthcheck.nullable(),
   readinessChecks: shape.readinessChecks.unwrap().optional(),
   startTimeoutMs: shape.startTimeoutMs.unwrap().optional(),
   stopGraceMs: shape.stopGraceMs.unwrap().optional(),
-  // Null: it is restarted when it ends.
+  // Use `null` to restart the service whenever it exits.
   completes: shape.completes.nullable(),
   restart: shape.restart.nullable(),
   noRestart: shape.noRestart.nullable(),
-  // Replaces all of them. Null or an empty list: none.
+  // Replaces all sidecars. Use `null` or an empty list to remove them.
   sidecars: shape.sidecars.nullable(),
   logLinesPerSecond: shape.logLinesPerSecond.nullable(),
   logBytesPerSecond: shape.logBytesPerSecond.nullable(),
@@ -119,24 +119,30 @@ export const desiredLrpSchema = z.object({
   imageDigest,
   v: z.literal(1),
   /**
-   * Only with `everyCell`: the cell that each index belongs to. Null: the index is free. Absent: nobody has looked yet, so
-   * all instances stay.
+   * With `everyCell`, the host for each index, or `null` for a free index. Omitted until hosts are assigned, in which
+   * case all instances are kept.
    */
   cells: z.array(cellIdSchema.nullable()).optional(),
-  /** When and why autoscaling chose `instances`. With 0 instances, the LRP sleeps. Absent: somebody else chose it. */
+  /**
+   * When and why autoscaling set `instances`. With 0 instances, the service is asleep. Omitted if the count was set
+   * manually.
+   */
   autoscaled: autoscaledSchema.optional(),
-  /** It is the copy of the LRP `of` in a rehearsal, and reaches only the other copies. In the drill of a cluster, `of` is its own name. No client can set this. */
+  /**
+   * Marks a rehearsal copy of the service `of`, which can only reach other copies. In a cluster drill, `of` is its own
+   * name. Read-only.
+   */
   rehearsal: z.object({ id: z.string(), of: processGuidSchema }).optional(),
-  /** The number of the definition that should run. The fields above are those of this definition. */
+  /** The desired definition number. The fields above come from this definition. */
   generation: z.number().int().min(1),
-  /** The last update, to this definition, was told to keep no snapshot of the volumes. The next update removes it. */
+  /** Set to the definition number if the last update skipped volume snapshots. Cleared by the next update. */
   noSnapshotFor: z.number().int().min(1).optional(),
-  /** Drawn at random when the record is made. `modificationIndex` rises with every write. */
+  /** Random ID generated when the record is created. `modificationIndex` increases with every write. */
   epoch: z.string().min(1),
   modificationIndex: z.number().int().min(0),
   createdAt: z.number(),
   updatedAt: z.number(),
-  /** Set when somebody removed the LRP. Its instances stop, then the record is deleted. */
+  /** When the service was removed. The record is deleted once its instances have stopped. */
   removedAt: z.number().optional(),
 });
 export type DesiredLrp = Readonly<z.infer<typeof desiredLrpSchema>>;
@@ -150,12 +156,12 @@ export function desireLrp(spec: DesiredLrpSpec, now: number, epoch: string): Des
   return { ...spec, instances, v: 1, generation: 1, epoch, modificationIndex: 0, ...times };
 }
 
-/** Names the definition that runs. It differs after a change, and after the LRP was removed and created again. */
+/** Identifies the current definition. Changes after an update, or if the LRP is removed and recreated. */
 export function definitionOf({ epoch, generation }: DesiredLrp): string {
   return `${epoch}/${generation}`;
 }
 
-/** Whether this LRP has or had the definition, and not one with the same name that was removed before. */
+/** Whether the definition belongs to this LRP, as opposed to a removed one with the same name. */
 export function isDefinitionOf({ epoch }: DesiredLrp, definition: string | undefined): boolean {
   return definition === undefined || definition.startsWith(`${epoch}/`);
 }
@@ -177,7 +183,7 @@ export function updateLrp(lrp: DesiredLrp, update: DesiredLrpUpdate, now: number
   };
 }
 
-/** A new range moves the number of instances into it, and may end a sleep. What somebody has stopped stays stopped. */
+/** A new autoscale range clamps the instance count and may wake the LRP. A manually stopped LRP stays stopped. */
 function scaledBy(
   { instances, autoscaled, autoscale: before }: DesiredLrp,
   { instances: named, autoscale = before }: DesiredLrpUpdate,
@@ -191,15 +197,15 @@ function scaledBy(
 }
 
 /**
- * The LRP with one instance on every cell, or with a number of them again. That is as many as before. The brain finds out
- * which cells fit.
+ * Switches between one instance per cell and a fixed count, keeping the current count. The brain selects the eligible
+ * cells.
  */
 export function switchEveryCell(lrp: DesiredLrp, everyCell: boolean): DesiredLrp {
   const { everyCell: _before, cells: _cells, ...rest } = lrp;
   return everyCell ? { ...rest, everyCell } : rest;
 }
 
-/** The LRP with another definition. */
+/** Returns the LRP with its definition replaced. */
 export function redefineLrp(lrp: DesiredLrp, defined: Defined, generation: number, now: number): DesiredLrp {
   const { modificationIndex } = lrp;
   const own = withoutDefinition(lrp);
@@ -212,7 +218,7 @@ export function redefineLrp(lrp: DesiredLrp, defined: Defined, generation: numbe
   };
 }
 
-/** The LRP as an update to its definition leaves it. The same object when nothing changes. */
+/** Records whether the update to the current definition skips snapshots. Returns the same object if nothing changes. */
 export function withSnapshotWaiver(lrp: DesiredLrp, isWaived: boolean): DesiredLrp {
   const { noSnapshotFor, ...rest } = lrp;
   if (noSnapshotFor === (isWaived ? lrp.generation : undefined)) return lrp;
@@ -241,18 +247,18 @@ export function* wantedIndexes(lrp: DesiredLrp): Generator<number> {
   for (let index = 0; index < end; index++) if (isWanted(lrp, index)) yield index;
 }
 
-/** The only cell on which this instance may run. Undefined: the auction chooses one. */
+/** Returns the only cell that this instance may run on, or undefined if the auction chooses. */
 export const cellOfIndex = ({ cells }: DesiredLrp, index: number): CellId | undefined =>
   cells?.[index] ?? undefined;
 
-/** An LRP with one instance on every cell gets other cells. */
+/** Sets the cells of an `everyCell` LRP. */
 export function assignCells(lrp: DesiredLrp, cells: readonly (CellId | null)[], now: number): DesiredLrp {
   const instances = cells.filter((cellId) => cellId !== null).length;
   const modificationIndex = lrp.modificationIndex + 1;
   return { ...lrp, cells: [...cells], instances, modificationIndex, updatedAt: now };
 }
 
-/** The wanted indexes in words: `0 to 4`, `0 to 2, 5`, `none`. */
+/** Formats the desired indexes: `0 to 4`, `0 to 2, 5` or `none`. */
 export function indexesText(lrp: DesiredLrp): string {
   const ranges: { readonly from: number; to: number }[] = [];
   for (const index of wantedIndexes(lrp)) {

@@ -1,6 +1,6 @@
-/** GPUs and named devices, as the cluster counts them. Only a cell knows which container has which. */
+/** Counts GPUs and named devices. Only the cell knows which device each container has. */
 
-/** The name under which GPUs count among the devices. */
+/** The device name used for GPUs. */
 export const gpu = 'gpu';
 
 export interface AsksDevices {
@@ -9,11 +9,11 @@ export interface AsksDevices {
   readonly sidecars?: readonly AsksDevices[] | undefined;
 }
 
-/** How many of each name. */
+/** Device counts by name. */
 export type DeviceCounts = ReadonlyMap<string, number>;
 export const noDevices: DeviceCounts = new Map();
 
-/** What an instance with its sidecars or a task takes. */
+/** Returns the devices used by a task, or by an instance and its sidecars. */
 export function devicesOf({ gpus, devices, sidecars }: AsksDevices = {}): DeviceCounts {
   if (sidecars !== undefined)
     return sidecars.reduce(

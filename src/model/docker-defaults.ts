@@ -1,4 +1,4 @@
-/** What a service of a Compose file asks for that an older release does not know. */
+/** Compose service fields that older releases do not support. */
 import type { ApplicationSpec } from './application.ts';
 import type { Defined } from './definition.ts';
 
@@ -8,8 +8,8 @@ export const asksDockerDefaults = ({ dockerDefaults, noRestart }: Asking = {}): 
   (dockerDefaults ?? noRestart ?? undefined) !== undefined;
 
 /**
- * The application as an older release runs it. So `skep up` works while a cluster is upgraded.
- * @param keeps whether the LRP has these fields already
+ * Strips the fields that older releases do not support, so that `skep up` works during an upgrade.
+ * @param keeps whether the LRP already has these fields
  */
 export function withoutDockerDefaults<Spec extends Pick<ApplicationSpec, 'services'>>(
   spec: Spec,

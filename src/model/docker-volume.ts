@@ -1,4 +1,4 @@
-/** The names of Docker's own volumes, which may have one of Swarm's templates for each instance. */
+/** Docker volume names, which may contain Swarm's per-instance templates. */
 import { z } from 'zod';
 
 export const perInstanceTemplate = /\{\{\s*\.(?:Task\.Slot|Node\.(?:ID|Hostname))\s*\}\}/g;
@@ -11,7 +11,10 @@ export const dockerVolumePatternSchema = z
     'may only contain letters, digits, ".", "_" and "-", and must start with a letter or digit',
   );
 
-/** Undefined: this host's volume of that name is not meant. Otherwise the slot that its name has, if any. */
+/**
+ * Matches a volume on this host against the pattern. Returns the slot in its name, if any, or undefined if it does not
+ * match.
+ */
 export function matchDockerVolume(
   pattern: string,
   name: string,

@@ -1,4 +1,4 @@
-/** What the name of an engine, such as `podman 4.3.1`, says about its abilities. */
+/** Detects an engine's type and version from its name, such as `podman 4.3.1`. */
 
 export const isPodman = (engineName = ''): boolean => engineName.startsWith('podman');
 

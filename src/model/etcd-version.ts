@@ -4,10 +4,10 @@
 export const etcdVersionIn = (text: string): string | undefined =>
   /etcd Version: (\d+\.\d+\.[\w.+-]+)/.exec(text)?.[1];
 
-/** `3.4` of `3.4.23`. */
+/** Returns `3.4` for `3.4.23`. */
 export const minorOf = (version: string): string => version.split('.', 2).join('.');
 
-/** Servers join as learners, which etcd has since 3.4. */
+/** Servers join as learners, which requires etcd 3.4 or later. */
 export const isGoodEtcd = (version: string): boolean => /^3\.([4-9]|\d\d)\.[\w.+-]+$/.test(version);
 
 export const compareVersions = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });

@@ -1,55 +1,60 @@
-/** What the `cause` of an event holds besides its code, so that a reader needs neither the sentence nor old records. */
+/** Structured details in an event's `cause`, so that consumers need neither the message text nor old records. */
 import { z } from 'zod';
 import type { ClusterEvent } from './event.ts';
 
 const factsSchema = z
   .object({
-    /** Of a crash: the container that ended. */
+    /** For a crash, the container that exited. */
     instanceGuid: z.string(),
     sidecar: z.string(),
-    /** When it ended, by the clock of its cell. */
+    /** When it exited, by its host's clock. */
     endedAt: z.number(),
-    /** Only in a story, which moves a late report to `endedAt`: when it came. */
+    /** When a late report arrived. Only set in timelines, which move the event to `endedAt`. */
     noticedAt: z.number(),
-    /** The definition that crashed, or that an update leads to. */
+    /** The definition that crashed, or an update's target definition. */
     definition: z.number(),
-    /** It is about the instance on a lost or drained cell, or in an update, and not about its replacement. */
+    /**
+     * Whether the event concerns the instance being replaced after a host loss, drain or update, instead of its
+     * replacement.
+     */
     isOld: z.boolean(),
-    /** The cell has started the container again by itself. */
+    /** The host restarted the container locally. */
     isRestarted: z.boolean(),
-    /** Nothing starts it again. */
+    /** The instance will not be restarted. */
     isFinal: z.boolean(),
-    /** Of an event about several instances, unless there are very many. */
+    /** The affected indexes, for an event about several instances. Omitted if there are very many. */
     indexes: z.array(z.number()),
-    /** Of an update: the definition before it, and what differs, as a viewer may see it. */
+    /** For an update, the previous definition. `differences` lists the changes, redacted for viewers. */
     previous: z.number(),
     differences: z.array(
       z.object({ field: z.string(), before: z.string().optional(), after: z.string().optional() }),
     ),
     moreDifferences: z.number(),
-    /** What the author of an update wrote about it. */
+    /** The update's message. */
     note: z.string(),
     /** An update or a restart has replaced all instances. */
     isDone: z.boolean(),
     /** The new number of instances. */
     instances: z.number(),
-    /** Of a lost instance: the volume that its replacement waits for. */
+    /** For a lost instance, the volume that its replacement is waiting for. */
     volume: z.string(),
-    /** An update has failed, and the LRP returns to this definition. */
+    /** The definition that a failed update rolls back to. */
     returnsTo: z.number(),
-    /** Of an alert: the subject of its problem, whether it is over, and its title. */
+    /** For an alert, the problem's subject, followed by its resolution state and title. */
     subject: z.string(),
     isResolved: z.boolean(),
     title: z.string(),
-    /** What an alert or a readiness check said. */
+    /** The text of an alert or the output of a readiness check. */
     reason: z.string(),
-    /** Of `events.dropped` and `backup.restored`: when the period without events begins. It ends with the event. */
+    /**
+     * For `events.dropped` and `backup.restored`, the start of the gap in the event log. The gap ends at this event.
+     */
     since: z.number(),
   })
   .partial();
 export type EventFacts = Readonly<z.infer<typeof factsSchema>>;
 
-/** Events of older releases have none. */
+/** Returns an empty object for events from older releases. */
 export const eventFacts = ({ cause }: ClusterEvent): EventFacts =>
   (cause && factsSchema.safeParse(cause).data) ?? {};
 
@@ -58,7 +63,7 @@ export const taskSucceeded = 'completed';
 export const isFailedTask = ({ type, message }: ClusterEvent): boolean =>
   type === 'task.completed' && message !== taskSucceeded;
 
-/** The LRP of an instance, or the schedule of a run. Anything else is its own source. */
+/** Returns an instance's LRP or a run's schedule. Other subjects are returned unchanged. */
 export const sourceOf = ({ type, subject }: ClusterEvent): string =>
   subject.replace(type.startsWith('task.') ? /-\d{8}-\d{6}(-\d+)?$/ : /\/\d+$/, '');
 

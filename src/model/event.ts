@@ -113,25 +113,25 @@ export const clusterEventSchema = z.object({
   v: z.literal(1),
   type: z.enum(eventTypes),
   at: z.number(),
-  /** What it is about: `web`, `web/2`, a task's guid, a cell's id. */
+  /** The event's subject: `web`, `web/2`, a task name or a host name. */
   subject: z.string(),
   message: z.string(),
   cellId: z.string().optional(),
-  /** How many instances it is about, if more than one. */
+  /** Number of affected instances, if more than one. */
   count: z.number().int().optional(),
-  /** The reason for programs: the cause of a crash, of a refusal or of a move, with its fields and `EventFacts`. */
+  /** Machine-readable cause of a crash, scheduling failure or move, with its fields and `EventFacts`. */
   cause: z.looseObject({ code: z.string() }).optional(),
-  /** Who asked for it, such as `uid 0 on host-a`. Absent: nobody did. */
+  /** Who requested it, such as `uid 0 on host-a`. Omitted for automatic actions. */
   actor: z.string().optional(),
-  /** The request that made this change, or that has led to it. */
+  /** The request that directly or indirectly caused this change. */
   requestId: z.string().optional(),
 });
 export type ClusterEvent = Readonly<z.infer<typeof clusterEventSchema>>;
 
-/** `web` also stands for its instances, such as `web/2`. Undefined stands for everything. */
+/** `web` also matches its instances, such as `web/2`. An undefined subject matches everything. */
 export function isAbout(event: ClusterEvent, subject: string | undefined): boolean {
   return subject === undefined || event.subject === subject || event.subject.startsWith(`${subject}/`);
 }
 
-/** For so long, what Skep does about an LRP or a task counts as the work of the request that changed it last. */
+/** How long Skep attributes its actions on an LRP or task to the request that last changed it. */
 export const requestTrailMs = 30 * 60_000;

@@ -6,6 +6,6 @@ test.each([
   [17, 'Exited with status 17', undefined],
   [137, 'Exited with status 137', 'SIGKILL'],
   [139, 'Exited with status 139 (segmentation fault)', 'SIGSEGV'],
-])('status %i', (status, text, signal) => {
+])('describes exit status %i', (status, text, signal) => {
   expect([exitText(status), signalOf(status)]).toEqual([text, signal]);
 });

@@ -1,6 +1,6 @@
-/** What the exit status of a program says about how it ended. */
+/** Interprets process exit statuses. */
 
-/** Signals by number. `fault`: the error of the program for which the kernel sends it. */
+/** Signals by number. `fault` describes the program error that triggers the signal. */
 const signals: Readonly<Record<number, { readonly name: string; readonly fault?: string }>> = {
   1: { name: 'SIGHUP' },
   2: { name: 'SIGINT' },

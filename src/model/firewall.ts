@@ -1,4 +1,7 @@
-/** What a host's ufw or firewalld must let in. `skep host add` plans it, and the agent keeps it so. */
+/**
+ * The inbound traffic that a host's ufw or firewalld must allow. `skep host add` plans the rules and the agent
+ * maintains them.
+ */
 import { defaultPorts } from './defaults.ts';
 import { isPublicIp } from './ip.ts';
 import { defaultMeshPort, meshInterface } from './mesh.ts';
@@ -19,14 +22,14 @@ export interface FirewallRule {
 
 export interface FirewallNeeds {
   readonly ports: HostPorts;
-  /** The addresses of the other hosts; with a mesh, those of their endpoints. Undefined: it is behind NAT. */
+  /** The other hosts' addresses, or their endpoints in a mesh. Undefined for a host behind NAT. */
   readonly peers: readonly (string | undefined)[];
   readonly mesh?: { readonly range: string; readonly endpoint: string | undefined } | undefined;
-  /** Those at which the proxy of this host listens. */
+  /** Ports that this host's proxy listens on. */
   readonly routePorts: readonly number[];
 }
 
-/** The ports of containers need no rule: the kernel forwards them before these firewalls look. */
+/** Container ports need no rules, because the kernel forwards their traffic before these firewalls filter it. */
 export function firewallRules({ ports, peers, mesh, routePorts }: FirewallNeeds): FirewallRule[] {
   // Each cell may become a server.
   const own = portRanges([ports.api, ports.etcdClient, ports.etcdPeer, copyPort, mirrorPort]);
@@ -50,8 +53,8 @@ const rule = (protocol: FirewallRule['protocol'], ports: string | number, from: 
 const known = (peers: FirewallNeeds['peers']): string[] => [...new Set(peers.flatMap((peer) => peer ?? []))];
 
 /**
- * Who dials an endpoint. A host behind NAT comes from an address that nobody knows, and that may change. So does one
- * with a private endpoint, when it dials a public one.
+ * Returns the sources that may connect to an endpoint. A host behind NAT has an unknown, changing source address, as
+ * does one with a private endpoint connecting to a public one.
  */
 export function sourcesOf(peers: FirewallNeeds['peers'], endpoint: string | undefined): string[] {
   if (endpoint === undefined) return [];
@@ -60,7 +63,7 @@ export function sourcesOf(peers: FirewallNeeds['peers'], endpoint: string | unde
   return peers.some(isHidden) ? [anywhere] : known(peers);
 }
 
-/** `7400-7402` and `7404`. */
+/** Merges consecutive ports into ranges, such as `7400-7402` and `7404`. */
 export function portRanges(ports: readonly number[]): string[] {
   const sorted = [...new Set(ports)].sort((a, b) => a - b);
   const firsts = sorted.filter((port) => !sorted.includes(port - 1));

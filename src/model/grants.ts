@@ -1,11 +1,11 @@
-/** What an admin lets the users of one application use beyond the application's own things. Without a record: nothing. */
+/** Resources outside an application that an admin allows its users to access. Nothing is granted by default. */
 import { z } from 'zod';
 import { applicationNameSchema } from './application.ts';
 import { anyHost, routeHostSchema } from './route.ts';
 
 const list = <T extends z.ZodType>(entry: T) => z.array(entry).max(256).default([]);
 
-/** A `*` at the end stands for any rest. */
+/** A trailing `*` matches any suffix. */
 const pattern = z
   .string()
   .max(1_024)
@@ -25,23 +25,23 @@ const folder = z
   );
 
 export const grantsShape = {
-  /** Host names of routes. `*.example.com` stands for all names below it. */
+  /** Route hostnames. `*.example.com` matches all subdomains. */
   hosts: list(z.literal(anyHost).or(routeHostSchema)),
-  /** Ports of hosts, such as `8080` or `9000-9099`. */
+  /** Host ports, such as `8080` or `9000-9099`. */
   ports: list(z.string().refine(isPortRange, 'must be a port or a range, such as 8080 or 9000-9099')),
   /** Shared networks. */
   networks: list(pattern),
-  /** Other applications that its containers may reach, and whose login services its routes may ask. */
+  /** Other applications that its containers can reach and its routes can use for forward auth. */
   reach: list(pattern),
-  /** Secrets and files that are not its own. */
+  /** Secrets and files that the application does not own. */
   secrets: list(pattern),
-  /** Images that an operator has pushed, or that only hosts have. */
+  /** Images that an operator pushed, or that exist only on hosts. */
   images: list(pattern),
-  /** Registries, or paths in them, whose login it may use. */
+  /** Registries, or registry paths, whose credentials it can use. */
   registries: list(pattern),
-  /** Directories of hosts, with all that is below them. With `:ro` at the end, only for reading. */
+  /** Host directories, including their subdirectories. Append `:ro` for read-only access. */
   hostFolders: list(folder),
-  /** Rights of a cell, such as `privileged` or `capability=NET_ADMIN`. */
+  /** Container privileges, such as `privileged` or `capability=NET_ADMIN`. */
   rights: list(pattern),
   /** Docker volumes that it may adopt. */
   dockerVolumes: list(pattern),
@@ -57,7 +57,7 @@ export const grantsSchema = z.object({
   v: z.literal(1),
   application: applicationNameSchema,
   ...grantsShape,
-  /** Directories that were taken back. What mounts them runs on, and a link must still not lead out of them. */
+  /** Revoked directories. Workloads that mount them keep running, so symlinks must still not escape them. */
   revokedFolders: z.array(folder).optional(),
   at: z.number(),
   by: z.string(),

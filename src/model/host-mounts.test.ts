@@ -20,8 +20,11 @@ test.each([
   ['/var/run/docker.sock', false, true, undefined],
   ['/var/run', true, true, undefined],
   ['/', true, true, 'cell.allowReadOnlyFolders'],
-])('%s, read-only %s, socket allowed %s', (source, readOnly, allowDockerSocket, hint) => {
-  expect(hostMountRefusal({ source, readOnly }, { ...allowed, allowDockerSocket })?.hint).toEqual(
-    hint && expect.stringContaining(hint),
-  );
-});
+])(
+  'checks a bind mount of %s (read-only: %s, socket allowed: %s)',
+  (source, readOnly, allowDockerSocket, hint) => {
+    expect(hostMountRefusal({ source, readOnly }, { ...allowed, allowDockerSocket })?.hint).toEqual(
+      hint && expect.stringContaining(hint),
+    );
+  },
+);

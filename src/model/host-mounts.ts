@@ -1,16 +1,16 @@
-/** Which directories and files of a host its containers may mount. The auction and the cell both ask here. */
+/** Which host paths containers may bind mount. Checked by both the auction and the cell. */
 import { z } from 'zod';
 import type { Volume } from './volume.ts';
 
 const paths = z.array(z.string().max(4_096)).max(512).readonly();
 
-/** The settings of a cell. A path stands for everything below it too. */
+/** A host's bind mount settings. Each path includes its subdirectories. */
 export const hostMountsSchema = z.object({
   writable: paths,
   readOnly: paths,
-  /** The sockets of container engines. Whoever reaches one is root on the host. */
+  /** Container engine sockets, which grant root access to the host. */
   sockets: paths,
-  /** What Skep itself keeps on the host: its keys, its socket, and the volumes of all applications. */
+  /** Skep's own paths on the host: its keys, its socket and all application volumes. */
   own: paths,
   allowDockerSocket: z.boolean(),
 });
@@ -25,7 +25,7 @@ export const engineSockets = [
   '/run/containerd/containerd.sock',
 ];
 
-/** Every host has these, and no application keeps its data there. */
+/** System paths, which never hold application data. */
 export const systemPath = /^\/($|(proc|sys|dev|run|tmp|etc|lib|usr|var\/(run|log|lib\/docker))(\/|$))/;
 
 const otherSystemPath =
@@ -34,7 +34,7 @@ const otherSystemPath =
 export const isDataDirectory = (path: string): boolean =>
   !systemPath.test(path) && !otherSystemPath.test(path);
 
-/** For a cell that does not say what it allows. */
+/** The default for cells that do not report their settings. */
 export const noHostMounts: HostMounts = {
   writable: [],
   readOnly: timeFiles,
@@ -52,8 +52,8 @@ export const isWithin = (path: string, folder: string): boolean =>
   path === folder || path.startsWith(folder.endsWith('/') ? folder : `${folder}/`);
 
 /**
- * Why a cell refuses the mount, to follow "cell X", and what an operator can change there. Undefined: it is allowed. The
- * cell asks again with all links resolved.
+ * Returns why the mount is rejected (phrased to follow the host's name) and how to allow it, or undefined if it is
+ * allowed. The cell checks again after resolving symlinks.
  */
 export function hostMountRefusal(
   { source, readOnly = false }: HostPath,
@@ -79,7 +79,7 @@ export function hostMountRefusal(
   return { text: `only allows read-only access to ${source}`, hint };
 }
 
-/** The directory of the host that a volume with the local driver and `o=bind` stands for. Undefined: it is no such volume. */
+/** Returns the host directory behind a `local` volume with `o=bind`, or undefined for other volumes. */
 export function boundDirectory({ driver }: Pick<Volume, 'driver'>): HostPath | undefined {
   const flags = (driver?.options['o'] ?? '').split(',').map((flag) => flag.trim());
   if (driver?.name !== 'local' || !flags.some((flag) => flag === 'bind' || flag === 'rbind'))
@@ -87,7 +87,7 @@ export function boundDirectory({ driver }: Pick<Volume, 'driver'>): HostPath | u
   return { source: driver.options['device'] ?? '', readOnly: flags.includes('ro') };
 }
 
-/** A granted directory ends with `:ro` if it is only for reading. */
+/** Parses a directory grant. A `:ro` suffix makes it read-only. */
 export const grantedPath = (grant: string): HostPath => ({
   source: grant.replace(/:ro$/, ''),
   readOnly: grant.endsWith(':ro'),

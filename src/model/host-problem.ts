@@ -1,11 +1,11 @@
 /**
- * What a host lacks now: a code with metrics, which its agent reports. agent/core/host-problems.ts has the rules, and
- * api/status/status-text.ts the words.
+ * Host problems, which the agent reports as a code with metrics. The rules are in agent/core/host-problems.ts and the
+ * messages in api/status/status-text.ts.
  */
 import { z } from 'zod';
 
 export const hostProblemCodes = [
-  /** `figure`: MiB that are free, 0 when nothing can be written. */
+  /** `figure`: free space in MiB, or 0 if nothing can be written. */
   'disk.full',
   /** There is space, but no file can be created. */
   'disk.files',
@@ -18,27 +18,27 @@ export const hostProblemCodes = [
   'log.lost',
   /** The cell cannot store the logs of its containers. `reason`: why. */
   'logs.unsaved',
-  /** The command after a backup has failed when the agent had died. `reason`: its LRP. */
+  /** The post-backup command failed after an agent crash. `reason`: its LRP. */
   'backup.after',
   /** `figure`: how many files the agent may open. */
   'files.open',
-  /** `figure`: MiB that are available. */
+  /** `figure`: available memory in MiB. */
   'memory.low',
   /** This host has no service addresses. `reason`: why. */
   'network.off',
-  /** Names of services are not found here, or not always. `reason`: why. */
+  /** Service names do not resolve reliably on this host. `reason`: why. */
   'network.names',
-  /** A published port belongs to another program. `figure`: the port. `reason`: the program. */
+  /** Another program is using a published port. `figure`: the port. `reason`: the program. */
   'network.port',
   /** The same for a port that routes need. */
   'network.route-port',
-  /** HAProxy does not serve all routes as they are. `reason`: why. */
+  /** HAProxy is not serving all routes as configured. `reason`: why. */
   'network.proxy',
   /** An instance started before this host had service addresses. `reason`: its LRP. */
   'network.restart',
-  /** Somebody has flushed the firewall rules of Docker, so it can make no network and publish no port. */
+  /** Docker's firewall rules were flushed, so it cannot create networks or publish ports. */
   'network.docker',
-  /** The host does not have the address of its settings. `reason`: that address. */
+  /** The host does not have its configured address. `reason`: that address. */
   'network.address',
   /** The engine has bound the ports of an instance to an earlier address of this host. `reason`: its LRP. */
   'network.old-address',
@@ -47,23 +47,23 @@ export const hostProblemCodes = [
 ] as const;
 export type HostProblemCode = (typeof hostProblemCodes)[number];
 
-/** The `reason` of `network.route-port` when no program listens, and the kernel has given the port to a connection. */
+/** The `reason` for `network.route-port` when the port is held by an outgoing connection instead of a listener. */
 export const outgoingConnection = 'an outgoing connection';
 
 export const hostProblemSchema = z.object({
   /** One of `hostProblemCodes`. A host with a later release may report others. */
   code: z.string().min(1).max(64),
-  /** The directory or file that it is about. */
+  /** The affected directory or file. */
   path: z.string().max(4_096).optional(),
   /** The kernel's error code, such as `EIO`. */
   reason: z.string().max(256).optional(),
   /** Rounded, so that small changes do not change the record. */
   figure: z.number().min(0).optional(),
-  /** The engine keeps containers on this disk; absent: it does not, or the agent is older. */
+  /** Whether the engine stores containers on this disk. Not reported by older agents. */
   ofEngine: z.boolean().optional(),
 });
 export type HostProblem = Readonly<z.infer<typeof hostProblemSchema>>;
 
-/** It concerns services, routes, backups or stored logs, and keeps no server from its work. */
+/** True for problems with services, routes, backups or stored logs, which do not affect the server role. */
 export const isOfCell = ({ code }: HostProblem): boolean =>
   code.startsWith('network.') || code === 'logs.unsaved' || code === 'backup.after';

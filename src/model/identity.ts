@@ -1,14 +1,14 @@
 /**
- * Who may do what. A certificate, the local socket or a token gives roles, and each route needs one right. The name in
- * a certificate is `skep://CLUSTER/ROLES/NAME`, or `skep://CLUSTER/ROLE/NAME/APPLICATION`.
+ * Roles and permissions. A certificate, the local socket or a token grants roles, and each endpoint requires one
+ * permission. A certificate's name is `skep://CLUSTER/ROLES/NAME` or `skep://CLUSTER/ROLE/NAME/APPLICATION`.
  */
 import { z } from 'zod';
 import { cellIdSchema } from './ids.ts';
 
 /**
- * `viewer` sees. `operator` also changes workloads and cells. `admin` also changes users, tokens and servers. `console`
- * is separate, because a shell in a container can read secrets that the API never shows. `server` and `cell` are hosts.
- * `deployer` and `observer` are an operator and a viewer of one application. Older releases refuse both.
+ * `viewer` is read-only. `operator` also manages workloads and hosts. `admin` also manages users, tokens and servers.
+ * `console` is separate, because a container shell can read secrets that the API never shows. `server` and `cell` are
+ * host roles. `deployer` and `observer` are the application-scoped operator and viewer, which older releases reject.
  */
 export const roles = [
   'viewer',
@@ -23,7 +23,7 @@ export const roles = [
 export const roleSchema = z.enum(roles);
 export type Role = z.infer<typeof roleSchema>;
 
-/** The roles that a person may be given. */
+/** Roles that can be assigned to users. */
 export const userRoles = ['viewer', 'operator', 'admin'] as const satisfies readonly Role[];
 export type UserRole = (typeof userRoles)[number];
 
@@ -41,31 +41,31 @@ const rightsOfRole: Readonly<Record<Role, readonly Right[]>> = {
   // A server has the whole store anyway.
   server: ['server', 'host', 'read'],
   cell: ['cell', 'host'],
-  // No right counts for the whole cluster, so whatever does not know of applications refuses these two.
+  // These have no cluster-wide permissions, so code that is unaware of application scopes denies them.
   deployer: [],
   observer: [],
 };
 
-/** The role in the certificate of a user for one application. */
+/** Maps a user role to its application-scoped certificate role. */
 export const limitedRoles = { viewer: 'observer', operator: 'deployer' } as const;
 
-/** Whether any of the roles has the right for the things of its application. */
+/** Whether any of the roles grants the permission within its application. */
 export const mayDoInApplication = (roles: readonly Role[], right: Right): boolean =>
   (['viewer', 'operator'] as const).some(
     (role) => roles.includes(limitedRoles[role]) && mayDo([role], right),
   );
 
-/** Whether any of the roles has the right. */
+/** Whether any of the roles grants the permission. */
 export function mayDo(roles: readonly Role[], right: Right): boolean {
   return right === 'none' || roles.some((role) => rightsOfRole[role].includes(right));
 }
 
-/** The roles that have the right, for the text of a refusal. */
+/** Returns the roles that grant the permission, for error messages. */
 export function rolesWith(right: Right): readonly Role[] {
   return roles.filter((role) => rightsOfRole[role].includes(right));
 }
 
-/** What each right allows, as it ends the sentence "… may not change workloads or cells". */
+/** Describes each permission as a verb phrase, for permission errors. */
 export const rightMeanings: Readonly<Record<Right, string>> = {
   none: 'query the version or join the cluster',
   read: 'view the cluster state',
@@ -81,7 +81,7 @@ export interface Identity {
   readonly clusterId: string;
   readonly roles: readonly Role[];
   readonly name: string;
-  /** Of a `deployer` or an `observer`. */
+  /** Only set for a `deployer` or `observer`. */
   readonly application?: string | undefined;
 }
 
@@ -89,7 +89,7 @@ export interface Identity {
 export const identityUri = ({ clusterId, roles, name, application }: Identity): string =>
   `skep://${clusterId}/${roles.join('+')}/${name}${application === undefined ? '' : `/${application}`}`;
 
-/** Undefined for anything that Skep would not write. */
+/** Returns undefined for any URI that Skep would not issue. */
 function parseIdentityUri(uri: string): Identity | undefined {
   const match =
     /^skep:\/\/([a-zA-Z0-9._-]{1,128})\/([a-z+]{1,64})\/([a-zA-Z0-9._-]{1,128})(?:\/([a-z0-9_-]{1,63}))?$/.exec(
@@ -112,8 +112,8 @@ function parseIdentityUri(uri: string): Identity | undefined {
 }
 
 /**
- * The identity in the alternative names of a certificate, as Node prints them: `URI:skep://…, IP Address:10.0.0.1`. A
- * certificate with two such names has no identity, because nobody could say which one counts.
+ * Extracts the identity from a certificate's SANs, in Node's format: `URI:skep://…, IP Address:10.0.0.1`. A certificate
+ * with several Skep URIs is ambiguous and has no identity.
  */
 export function identityOfNames(alternativeNames: string | undefined): Identity | undefined {
   const uris = (alternativeNames ?? '')

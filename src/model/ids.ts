@@ -1,13 +1,13 @@
 /**
- * Ids and which characters they may have. Each is a type of its own, so that nobody passes a cell's id as the name of
- * an LRP. Ids become parts of store keys, so they hold only characters that need no escaping.
+ * ID schemas. Each ID is a branded type, so a cell ID cannot be passed as an LRP name. IDs become part of store keys,
+ * so they only allow characters that need no escaping.
  */
 import { z } from 'zod';
 
 const spelled = /^[a-zA-Z0-9_-]+$/;
 const maxIdLength = 128;
 
-/** As in Diego, for the names of LRPs and tasks. */
+/** LRP and task names, with the same rules as in Diego. */
 export const guidSchema = z
   .string()
   .min(1, 'must not be empty')
@@ -17,7 +17,7 @@ export const guidSchema = z
 const hostLikeRule =
   'may only contain letters, digits, ".", "_" and "-", and must start with a letter or digit';
 
-/** Host names may hold dots, so cell ids may too. */
+/** Allows dots, because hostnames can contain them. */
 export const cellIdSchema = z
   .string()
   .min(1, 'must not be empty')

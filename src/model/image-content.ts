@@ -1,6 +1,6 @@
 /**
- * An image apart from any engine or registry: a config, and the layers whose hashes the config lists. So the hash of the
- * config proves the whole image.
+ * An engine-independent image: a config, and the layers whose hashes it lists. The config's hash therefore verifies the
+ * whole image.
  */
 import { z } from 'zod';
 
@@ -15,7 +15,7 @@ export const imageConfigSchema = z.object({
   rootfs: z.object({ diff_ids: z.array(digestSchema).max(layersMax).nullish() }),
 });
 
-/** Hash and size of a layer that is not compressed. */
+/** Hash and size of an uncompressed layer. */
 export interface Layer {
   readonly digest: string;
   readonly bytes: number;
@@ -25,19 +25,19 @@ export interface ImageContent {
   /** The hash of `config`. */
   readonly id: string;
   readonly config: Uint8Array;
-  /** As a cell names its own: `linux/x64`. */
+  /** In the format that cells report, such as `linux/x64`. */
   readonly platform: string;
-  /** The lowest first. One may appear twice. */
+  /** Base layer first. May contain duplicates. */
   readonly layers: readonly Layer[];
 }
 
-/** The CPUs that Node names differently. */
+/** Architectures that have a different name in Node. */
 const nodeNames: Readonly<Record<string, string>> = { amd64: 'x64', '386': 'ia32', ppc64le: 'ppc64' };
 export const platformOf = (os = '', arch = '') => ({ os, arch: nodeNames[arch] ?? arch });
 export const platformText = ({ os, arch }: { readonly os: string; readonly arch: string }): string =>
   `${os}/${arch}`;
 
-/** Layers travel in pieces of this size. Over a slow line, a piece must arrive before the connection counts as dead. */
+/** Chunk size for layer transfers. Small enough to arrive over a slow link before the connection times out. */
 export const pieceBytes = 256 * 1_024;
 
 /** The rest of a layer. `from` is a multiple of `pieceBytes`. */
@@ -52,7 +52,10 @@ export const distinctLayers = (layers: readonly Layer[]): Layer[] => [
   ...new Map(layers.map((layer) => [layer.digest, layer])).values(),
 ];
 
-/** What must travel to meet all wishes. All ends work it out in this order, so a piece needs no header. */
+/**
+ * Returns the layer parts that satisfy all requests. Sender and receivers compute the same order, so chunks need no
+ * header.
+ */
 export function partsFor(
   { layers }: Pick<ImageContent, 'layers'>,
   options: readonly Pick<LayerPart, 'digest' | 'from'>[],
@@ -81,7 +84,7 @@ export interface SavedImage extends ImageContent {
   readonly names: readonly string[];
 }
 
-/** What `docker save` wrote, checked and ready to be read in any order. */
+/** A validated `docker save` archive, with random access. */
 export interface ImageArchive {
   /** Not empty. */
   readonly images: readonly SavedImage[];

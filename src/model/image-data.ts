@@ -1,25 +1,28 @@
-/** The data that a container has in the `VOLUME`s of its image, where its LRP mounts nothing. */
+/** Container data in image `VOLUME` paths that the LRP does not mount. */
 import { z } from 'zod';
 import type { ContainerOptions } from './container-options.ts';
 import { isWithin } from './host-mounts.ts';
 import { cellIdSchema } from './ids.ts';
 import type { Mounting, VolumeMount } from './volume-use.ts';
 
-/** How long a cell keeps such data after its container. */
+/** How long a cell retains the data after its container is gone. */
 export const keptDays = 7;
-/** How many directories a cell keeps. Beyond that the smallest go first. */
+/** Maximum number of directories that a cell retains. The smallest are deleted first. */
 export const keptMax = 256;
-/** A record must stay small. */
+/** Limits the size of the record. */
 export const imageDirectoriesMax = 16;
 
 export const imageDirectoriesSchema = z
   .array(
     z.object({
-      /** Absent: the main container. */
+      /** Omitted for the main container. */
       sidecar: z.string().max(63).optional(),
       /** Path inside the container. */
       path: z.string().max(4_096),
-      /** `container`: it is in no volume. `volume`: it lies in the volume above it. `joining`: it will when the container ends. */
+      /**
+       * `container`: not in any volume. `volume`: stored in the enclosing volume. `joining`: moves there when the
+       * container exits.
+       */
       place: z.enum(['container', 'joining', 'volume']),
     }),
   )
@@ -29,7 +32,7 @@ export type ImageDirectories = z.infer<typeof imageDirectoriesSchema>;
 export const imageDataSchema = z.object({ cellId: cellIdSchema, folders: imageDirectoriesSchema });
 export type ImageData = z.infer<typeof imageDataSchema>;
 
-/** What a cell says in its presence about the data that containers have left. */
+/** A host's summary of the data that containers left behind. */
 export const keptSummarySchema = z.object({
   count: z.number().int(),
   /** Such as `db/0 in /var/lib/db`. */
@@ -44,15 +47,15 @@ interface Holder {
 export const pathIn = ({ sidecar, path }: Pick<ImageDirectories[number], 'sidecar' | 'path'>): string =>
   sidecar === undefined ? path : `${sidecar}:${path}`;
 
-/** Those of all its containers. */
+/** Returns the matching directories across all of an instance's containers. */
 export const directoriesAt = ({ imageData }: Holder, place: ImageDirectories[number]['place']): string[] =>
   (imageData?.folders ?? []).filter((folder) => folder.place === place).map(pathIn);
 
-/** The cell on which an instance has data that no volume holds. */
+/** Returns the cell where an instance has data outside any volume. */
 export const cellWithData = ({ imageData }: Holder): ImageData['cellId'] | undefined =>
   imageData?.folders.some(({ place }) => place === 'container') === true ? imageData.cellId : undefined;
 
-/** As the engine spells it: an image may say `/data/` or `//data`. */
+/** Normalizes a path as the engine does, because images may declare `/data/` or `//data`. */
 export const plainDirectory = (path: string): string =>
   `/${path
     .split('/')
@@ -61,7 +64,7 @@ export const plainDirectory = (path: string): string =>
 
 export type Mounted = Pick<Mounting, 'mounts'> & Pick<ContainerOptions, 'tmpfs'>;
 
-/** The nearest mount above a directory, if that is a volume. */
+/** Returns the closest mount enclosing a directory, if it is a volume. */
 export function volumeAbove({ mounts = [], tmpfs = [] }: Mounted, folder: string): VolumeMount | undefined {
   if (folder.split('/').includes('..')) return undefined;
   const [nearest] = [...mounts, ...tmpfs]

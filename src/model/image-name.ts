@@ -1,4 +1,7 @@
-/** The parts of an image's name, and what a cell asks its engine for. It loads no schema, so every command may use it. */
+/**
+ * Parses image references and builds the ones that cells pass to their engine. Loads no schemas, so any command can
+ * import it.
+ */
 
 import { containersOf, type WithSidecars } from './sidecar-use.ts';
 
@@ -7,7 +10,7 @@ interface Named {
   readonly imageDigest?: string | undefined;
 }
 
-/** The first part names a registry when no image name could begin with it. */
+/** The first component is a registry if no repository name could start with it. */
 export const isRegistry = (first: string): boolean => first === 'localhost' || /[.:A-Z]/.test(first);
 
 /** Splits `host:5000/team/app:2@sha256:…` into name, tag and digest. */
@@ -24,9 +27,7 @@ export function splitImage(image: string): {
   return { name: named.slice(0, colon), tag: named.slice(colon + 1), digest };
 }
 
-/**
- * The same text for all spellings of one repository: `nginx` is `docker.io/library/nginx`.
- */
+/** Returns the canonical repository name: `nginx` becomes `docker.io/library/nginx`. */
 export function repositoryOf(image: string): string {
   const [first = '', ...rest] = splitImage(image).name.split('/');
   if (rest.length === 0) return `docker.io/library/${first}`;
@@ -39,7 +40,7 @@ export function repositoryOf(image: string): string {
 export const registryHostOf = (image: string): string =>
   (repositoryOf(image).split('/')[0] ?? '').toLowerCase();
 
-/** The same text for all spellings of one image. A tag says nothing beside a digest. */
+/** Returns the canonical image reference. The tag is dropped if there is a digest. */
 export function fullImageName(image: string): string {
   const id = imageIdOf(image);
   if (id !== undefined) return id;
@@ -47,7 +48,7 @@ export function fullImageName(image: string): string {
   return `${repositoryOf(image)}${digest === undefined ? `:${tag}` : `@${digest}`}`;
 }
 
-/** The id, if this is one and no name. An engine looks only on its own host for it. */
+/** Returns the image ID if the reference is one. Engines only resolve IDs locally. */
 export function imageIdOf(image: string): string | undefined {
   const id = /^(?:sha256:)?([a-f0-9]{64})$/.exec(image)?.[1];
   return id === undefined ? undefined : `sha256:${id}`;
@@ -57,17 +58,17 @@ export function imageIdOf(image: string): string | undefined {
 export const isExact = (image: string): boolean =>
   splitImage(image).digest !== undefined || imageIdOf(image) !== undefined;
 
-/** Whether `skep up` has made up the tag for a build. No registry has such an image. */
+/** Whether `skep up` generated the tag for a build. Such images are not in any registry. */
 export const isBuiltName = (image: string): boolean => /:built-[a-f\d]{16}$/.test(image);
 
-/** The image as a cell asks its engine for it. */
+/** Returns the reference that a cell passes to its engine. */
 export function imageToRun({ image, imageDigest }: Named): string {
   if (imageDigest === undefined || splitImage(image).digest !== undefined) return image;
   return `${image}@${imageDigest}`;
 }
 
-/** The same for all containers of an instance, the main one first. */
+/** Like `imageToRun`, for all of an instance's containers, main container first. */
 export const imagesToRun = (work: WithSidecars<Named>): string[] => containersOf<Named>(work).map(imageToRun);
 
-/** For advice: an image that is named by its digest gets no more updates. One without a tag keeps it. */
+/** Strips the digest for use in hints, because a pinned image gets no updates. Untagged references keep it. */
 export const withoutDigest = (image: string): string => image.replace(/(:[\w.-]+)@sha256:\w+$/, '$1');

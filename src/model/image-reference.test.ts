@@ -19,7 +19,7 @@ test.each([
   `ghcr.io/a/b:1@${digest}`,
   'f'.repeat(64),
   digest,
-])('%s names an image, also for older releases', (image) => {
+])('accepts %s, as do older releases', (image) => {
   expect(imageProblem(image)).toBeUndefined();
   expect(workloadShape.image.safeParse(image).success).toBe(true);
 });
@@ -40,13 +40,13 @@ test.each([
   ['nginx@sha256:12', 'has an invalid digest (expected "sha256:" and 64 hex digits)'],
   ['two words', 'has an invalid path component "two words"'],
   ['a'.repeat(256), 'has a name longer than 255 characters'],
-])('%s names none, and what was meant is said', (image, problem) => {
+])('rejects %s with an explanation', (image, problem) => {
   expect(imageProblem(image)).toContain(problem);
   expect(desiredLrpSpecSchema.safeParse({ guid: 'web', image }).success).toBe(false);
   expect(taskSpecSchema.safeParse({ guid: 'job', image }).success).toBe(false);
 });
 
-test('a record that was stored with such a name is read', () => {
+test('still reads stored records with an invalid image reference', () => {
   const image = 'http://localhost:5000/x:1';
   const lrp = { ...desireLrp(desiredLrpSpecSchema.parse({ guid: 'web', image: 'x' }), 1, 'e'), image };
   const task = { ...desireTask(taskSpecSchema.parse({ guid: 'job', image: 'x' }), 1), image };
@@ -54,7 +54,7 @@ test('a record that was stored with such a name is read', () => {
   expect(taskSchema.parse(task)).toEqual(task);
 });
 
-test('a name is split at its tag and its digest', () => {
+test('splits a reference into name, tag and digest', () => {
   expect(splitImage('h:5000/a')).toEqual({ name: 'h:5000/a', tag: undefined, digest: undefined });
   expect(splitImage(`h:5000/a:1@${digest}`)).toEqual({ name: 'h:5000/a', tag: '1', digest });
 });
@@ -70,6 +70,6 @@ test.each([
   [`nginx:1@${digest}`, `docker.io/library/nginx@${digest}`],
   [digest, digest],
   ['f'.repeat(64), `sha256:${'f'.repeat(64)}`],
-])('%s is %s', (image, full) => {
+])('normalizes %s to %s', (image, full) => {
   expect(fullImageName(image)).toBe(full);
 });

@@ -1,6 +1,6 @@
 /**
- * Which names an image can have: the rules of Docker's registry, which Podman shares. Names are checked when an LRP or
- * a task is created. Records that exist already are never refused for their image.
+ * Validates image references by Docker's registry rules, which Podman shares. They are checked when an LRP or task is
+ * created. Existing records are never rejected for their image.
  */
 import { z } from 'zod';
 import { isRegistry, splitImage } from './image-name.ts';
@@ -13,7 +13,7 @@ const part = /^[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*$/;
 const tagForm = /^\w[\w.-]{0,127}$/;
 const digestForm = /^(?:sha256:[a-f0-9]{64}|sha384:[a-f0-9]{96}|sha512:[a-f0-9]{128})$/;
 
-/** What is wrong with a name, and what the user probably meant. Undefined: nothing is wrong. */
+/** Describes what is wrong with a reference and suggests a fix. Returns undefined if it is valid. */
 export function imageProblem(image: string): string | undefined {
   const fault = faultOf(image);
   if (fault === undefined) return undefined;
@@ -48,7 +48,7 @@ function faultOf(image: string): string | undefined {
   return undefined;
 }
 
-/** Removes what is left over from a pasted address. */
+/** Cleans up a reference that was pasted as a URL. */
 function mended(image: string): string {
   const plain = image
     .trim()

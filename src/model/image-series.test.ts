@@ -18,11 +18,11 @@ test.each([
   ['22.04', '22.10', undefined],
   ['1.0.0-rc1', '1.0.1-rc1 1.0.0', undefined],
   ['latest', '17.4', undefined],
-])('after %s, of %s comes %s', (tag, tags, latest) => {
+])('the update for %s among %s is %s', (tag, tags, latest) => {
   expect(latestTag(tag, tags.split(' '))).toBe(latest);
 });
 
-test('the major version of a tag', () => {
+test('extracts the major version from a tag', () => {
   const tags = ['17', 'v2.1-alpine', '0.3.1', '0', 'latest', '18-beta1'];
   expect(tags.map(majorOf)).toEqual(['17', '2', '0.3', undefined, undefined, undefined]);
 });
@@ -40,12 +40,12 @@ test.each([
   ['22:00-02:00', 'UTC', '2026-01-01T00:30Z', true],
   ['22:00-02:00', 'UTC', '2026-01-01T12:00Z', false],
   ['00:00-24:00', 'UTC', '2026-01-01T23:59Z', true],
-])('%s in %s at %s: %s', (autoUpdate, timeZone, time, isSo) => {
+])('window %s in %s includes %s: %s', (autoUpdate, timeZone, time, isSo) => {
   expect(isUpdateTime(watchImageSchema.parse({ autoUpdate, timeZone }), Date.parse(time))).toBe(isSo);
 });
 
 test.each(['2-5', '02:00', '02:00-02:00', '24:00-02:00', '02:00-24:30', '02:60-03:00'])(
-  'the hours %s are refused',
+  'rejects the update window %s',
   (autoUpdate) => {
     expect(watchImageSchema.safeParse({ autoUpdate }).success).toBe(false);
   },

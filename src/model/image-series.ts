@@ -1,4 +1,4 @@
-/** Which tags are later versions of the same series. A series is all of a version but its last number. */
+/** Finds later tags in the same series. A series is a version without its last number. */
 
 interface Version {
   readonly tag: string;
@@ -6,7 +6,7 @@ interface Version {
   readonly numbers: readonly number[];
   /** Such as `-alpine`. */
   readonly variant: string;
-  /** The number of a rebuild, as in `-ls101` and `-r2`. It is no part of the variant. */
+  /** The rebuild number, as in `-ls101` or `-r2`. Not part of the variant. */
   readonly build: number;
 }
 
@@ -29,7 +29,7 @@ function versionOf(tag: string): Version | undefined {
   };
 }
 
-/** No other tag counts for the functions of this file. A registry allows 128 characters. */
+/** The functions in this file ignore all other tags. Registries allow 128 characters. */
 export const isVersionTag = (tag: string): boolean => tag.length <= 128 && versionOf(tag) !== undefined;
 
 const versionsOf = (tags: readonly string[]): Version[] => tags.flatMap((tag) => versionOf(tag) ?? []);
@@ -41,10 +41,10 @@ function newestFirst(a: Version, b: Version): number {
     : (b.numbers[at] ?? -1) - (a.numbers[at] ?? 0);
 }
 
-/** Before 1.0, the second number is the major version too. */
+/** Before 1.0, the major version includes the second number. */
 const majorLength = ({ numbers }: Version): number => (numbers[0] === 0 ? 2 : 1);
 
-/** `17` for `17.2-alpine`. Undefined: the tag does not say. */
+/** Returns `17` for `17.2-alpine`, or undefined if the tag has no major version. */
 export function majorOf(tag: string): string | undefined {
   const version = versionOf(tag);
   if (version === undefined || version.numbers.length < majorLength(version)) return undefined;
@@ -65,7 +65,7 @@ export function isLaterTag(tag: string, than: string): boolean {
   return seriesOf(later) === seriesOf(own) && newestFirst(later, own) < 0;
 }
 
-/** Where `3.12.1` exists, `3.12` is itself the name of a series: it moves, and `3.13` is another series. */
+/** If `3.12.1` exists, `3.12` is a moving tag for its series, and `3.13` is a different series. */
 export function latestTag(tag: string, tags: readonly string[]): string | undefined {
   const all = versionsOf(tags);
   const own = `${versionOf(tag)?.numbers.join('.')}.`;
@@ -74,8 +74,8 @@ export function latestTag(tag: string, tags: readonly string[]): string | undefi
 }
 
 /**
- * The highest version of any series, which may be the tag itself. Undefined: nobody can tell, because the variant has a
- * number of unknown meaning.
+ * Returns the highest version in any series, which may be the tag itself. Undefined if a number in the variant makes
+ * this ambiguous.
  */
 export function highestTag(tag: string, tags: readonly string[]): string | undefined {
   const own = versionOf(tag);
@@ -99,7 +99,7 @@ export function likelyVersions(tag: string, tags: readonly string[]): string[] {
   const named = all.filter(({ variant }) => variant === `-${tag}`);
   const fitting = named.length > 0 ? named : all.filter(({ variant }) => variant === '');
   const sorted = fitting.sort(newestFirst).map((version) => version.tag);
-  // Tags of an earlier numbering may be higher than today's, so the highest of each major version comes early.
+  // Tags from an old numbering scheme may sort above current ones, so try the highest of each major version early.
   const heads = [...Map.groupBy(sorted, majorOf).values()].flatMap(([head]) => head ?? []);
   return [...new Set([...sorted.slice(0, highestFirst), ...heads, ...sorted])];
 }

@@ -1,10 +1,10 @@
-/** Watching the image of an LRP: what the user sets, and what the registry has said. */
+/** Image update checks for an LRP: the user's settings and the results from the registry. */
 import { z } from 'zod';
 import { type Millis, processGuidSchema } from './ids.ts';
 
 const minuteMs = 60_000;
 export const watchEveryMs = 6 * 60 * minuteMs;
-/** The longest pause that a registry may ask for. */
+/** The longest retry delay that a registry can request. */
 export const pauseMaxMs = 7 * 1_440 * minuteMs;
 
 const hoursForm = /^([01]\d|2[0-3]):([0-5]\d)-(?!\1:\2$)(?:([01]\d|2[0-3]):([0-5]\d)|24:00)$/;
@@ -35,7 +35,7 @@ export function clockTime(now: Millis, timeZone = 'UTC'): string {
   return new Intl.DateTimeFormat('en-GB', options).format(now);
 }
 
-/** Hours such as `22:00-02:00` pass midnight. */
+/** Windows such as `22:00-02:00` span midnight. */
 export function isUpdateTime({ autoUpdate, timeZone }: WatchImage, now: Millis): boolean {
   const [from, to] = autoUpdate?.split('-') ?? [];
   if (from === undefined || to === undefined) return false;
@@ -45,21 +45,21 @@ export function isUpdateTime({ autoUpdate, timeZone }: WatchImage, now: Millis):
 
 export const digestSchema = z.string().regex(/^sha256:[a-f0-9]{64}$/);
 
-/** The leader writes it. It has no password, so viewers may read it. */
+/** Written by the leader. Contains no credentials, so viewers can read it. */
 export const imageWatchSchema = z.object({
   v: z.literal(1),
   guid: processGuidSchema,
   domain: z.string(),
-  /** What the LRP ran when the leader last looked. All findings are about this image. */
+  /** The service's image at the last check. All results refer to this image. */
   image: z.string(),
   imageDigest: digestSchema.optional(),
   askedAt: z.number().optional(),
-  /** The setting at that time. With another one, Skep asks again at once. */
+  /** The settings at the last check. Changing them triggers an immediate check. */
   askedFor: watchImageSchema.optional(),
-  /** The registry has asked for a pause until then. */
+  /** The earliest retry time that the registry allows. */
   notBefore: z.number().optional(),
   failure: z.object({ since: z.number(), text: z.string() }).optional(),
-  /** The digest that counts as running, and its major version if that is known. Absent: the registry has not answered. */
+  /** The digest considered to be running, and its major version if known. Omitted until the registry responds. */
   running: z.object({ digest: digestSchema, major: z.string().optional() }).optional(),
   newer: z
     .object({
@@ -71,14 +71,14 @@ export const imageWatchSchema = z.object({
       refusal: z.object({ definition: z.number(), text: z.string() }).optional(),
     })
     .optional(),
-  /** The highest version of any series. Absent: no other tag was compared, or its own series has a later one. */
+  /** The highest version in any series. Omitted if no other tag was compared, or the current series has a later tag. */
   highestTag: z.string().optional(),
-  /** Digests to which Skep has updated the LRP. It never does so twice. */
+  /** Digests that Skep has already updated the service to. None is tried twice. */
   tried: z.array(digestSchema),
-  /** The names that these updates have replaced. A Compose file may still have one of them. */
+  /** Image references that automatic updates have replaced. A Compose file may still use one. */
   replaced: z.array(z.string()),
 });
 export type ImageWatch = Readonly<z.infer<typeof imageWatchSchema>>;
 
-/** The message of a definition that such an update has made. */
+/** The message on definitions created by automatic updates. */
 export const automaticUpdate = 'automatic update';

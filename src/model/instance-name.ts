@@ -1,9 +1,6 @@
-/**
- * The name of an instance and the largest count. They are not in ids.ts, because that file loads the package for
- * schemas.
- */
+/** Instance names and the instance limit. Kept out of ids.ts, which loads the schema library. */
 
-/** The most instances that one LRP can have. A larger number is surely a typing mistake. */
+/** Maximum instances per LRP. Anything higher is almost certainly a typo. */
 export const maxInstances = 100_000;
 
 /** The name of one instance: `web/2`. */

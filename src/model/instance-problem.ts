@@ -1,9 +1,9 @@
-/** What can be wrong with one index of an LRP. It depends on the records alone, so it can be counted. */
+/** Classifies the problems of an LRP index. Depends only on stored records, so the results can be tallied. */
 import type { ActualLrp, Refusal } from './actual-lrp.ts';
 import { defaults } from './defaults.ts';
 import type { Millis } from './ids.ts';
 
-/** Whether it can run on no other cell than the one that it has. If that cell is lost, the instance waits for it. */
+/** Whether the instance is pinned to its current cell. If that cell is lost, the instance waits for it. */
 export const isBound = ({ home, cellId }: Pick<ActualLrp, 'home' | 'cellId'>): boolean =>
   home !== undefined && home === cellId;
 
@@ -14,23 +14,23 @@ export interface IndexRecords {
   readonly evacuating?: ActualLrp | undefined;
 }
 
-/** The worst first. */
+/** Ordered from most to least severe. */
 export const instanceProblems = [
-  /** It crashed and does not run again yet. */
+  /** Crashed and not yet running again. */
   'crashed',
   'unplaced',
-  /** Its cell is lost, and nothing replaces it yet. */
+  /** Its cell is lost and it has no replacement yet. */
   'lost',
   'unready',
   'stuck',
   'moving',
   'starting',
-  /** It runs again after a crash. */
+  /** Running again after a crash. */
   'recovered',
 ] as const;
 export type InstanceProblem = (typeof instanceProblems)[number];
 
-/** Undefined: nothing is wrong. */
+/** Returns undefined if the index has no problem. */
 export function instanceProblemOf({
   ordinary,
   suspect,
@@ -51,11 +51,11 @@ export function instanceProblemOf({
   return crashCount > 0 ? 'crashed' : 'starting';
 }
 
-/** Whether work without a place only is queued. */
+/** Whether an unplaced workload is only waiting its turn. */
 export const isTurn = ({ cause }: Refusal): boolean =>
   cause?.code === 'start-limit' || cause?.code === 'cell-start-limit' || cause?.code === 'preempts';
 
-/** Whether the index does its work now, or has completed it. An instance that leaves a drained cell does, until its replacement runs. */
+/** Whether the index is serving or has completed. An evacuating instance serves until its replacement is running. */
 export function serves({ ordinary, evacuating }: IndexRecords): boolean {
   return isReady(ordinary) || isReady(evacuating) || ordinary?.state === 'COMPLETED';
 }
@@ -63,14 +63,17 @@ export function serves({ ordinary, evacuating }: IndexRecords): boolean {
 export const isReady = (lrp: ActualLrp | undefined): boolean =>
   lrp?.state === 'RUNNING' && lrp.routable && lrp.retire === undefined;
 
-/** A crash is forgotten after some time. */
+/** Whether the instance recovered long enough ago to stop reporting its crash. */
 export const isPast = (problem: InstanceProblem, since: Millis, now: Millis): boolean =>
   problem === 'recovered' && now - since >= defaults.crashResetAfterMs;
 
-/** A start that is simply on its way is no alarm. */
+/** Whether the instance is still within its normal startup time. */
 export const isOnItsWay = (problem: InstanceProblem, since: Millis, now: Millis): boolean =>
   (problem === 'starting' || problem === 'unready') && now - since < defaults.startLateMs;
 
-/** Whether a replacement makes the old instance on a lost cell needless. One that is not ready yet does so only if the old one was not ready either. */
+/**
+ * Whether a replacement supersedes the old instance on a lost cell. An unready replacement only supersedes an unready
+ * instance.
+ */
 export const takesOver = (next: ActualLrp, old: ActualLrp): boolean =>
   next.state === 'COMPLETED' || (next.state === 'RUNNING' && (next.routable || !old.routable));

@@ -13,7 +13,7 @@ test.each([
   ['2001:db8:0:0:1:0:0:0', '2001:db8:0:0:1::'],
   ['2001:db8:0:1:1:1:1:1', '2001:db8:0:1:1:1:1:1'],
   ['10:0:0:5:0:0:0:7', '10:0:0:5::7'],
-])('%s is kept as %s', (text, kept) => {
+])('normalizes %s to %s', (text, kept) => {
   expect(ipAddress(text)).toBe(kept);
   expect(ipAddress(kept)).toBe(kept);
 });
@@ -33,13 +33,13 @@ test.each([
   'fe80::1%eth0',
   '12345::1',
   '',
-])('%j is no address', (text) => expect(ipAddress(text)).toBeUndefined());
+])('rejects %j as an address', (text) => expect(ipAddress(text)).toBeUndefined());
 
-test('a link-local address is known', () => {
+test('recognizes link-local addresses', () => {
   expect(['fe80::1', 'fd00::1', 'fe80.lan'].map(isLinkLocal)).toEqual([true, false, false]);
 });
 
-test('every usual form of an address is one', () => {
+test('accepts arbitrary valid IPv4 and IPv6 addresses', () => {
   fc.assert(fc.property(fc.oneof(fc.ipV4(), fc.ipV6()), isIp));
 });
 
@@ -52,9 +52,9 @@ test.each([
   '010.0.0.0/8',
   'fd00::/8',
   '',
-])('%j is no range', (text) => expect(networkRange(text)).toBeUndefined());
+])('rejects %j as a range', (text) => expect(networkRange(text)).toBeUndefined());
 
-test('a stored range with leading zeros opens, in the form that every host can put in force', () => {
+test('accepts a stored range with leading zeros and normalizes it', () => {
   const settings = (range: string) => ({
     publish: [{ hostPort: 8088, containerPort: 80, protocol: 'tcp', allowFrom: [range] }],
     egress: [{ protocol: 'all', destinations: [range] }],

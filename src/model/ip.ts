@@ -1,11 +1,11 @@
 /**
- * The one parser for IP addresses and ranges. Addresses are compared as text, so each has one form in which it is kept.
- * `skep ps` needs address.ts and not this file, so it does not load the package.
+ * Parses IP addresses and ranges. Addresses are compared as strings, so they are stored in canonical form. Kept
+ * separate from address.ts so that `skep ps` does not load ipaddr.js.
  */
 import ipaddr from 'ipaddr.js';
 import { z } from 'zod';
 
-/** Four decimal numbers without leading zeros: the form that every program reads alike. */
+/** Four decimal numbers without leading zeros, which all programs parse the same way. */
 export const isIpv4 = (text: string): boolean =>
   // The package throws and catches an error for each host name, which is slow.
   /^[\d.]+$/.test(text) && ipaddr.IPv4.isValidFourPartDecimal(text);
@@ -17,7 +17,7 @@ export const isIpv6 = (text: string): boolean =>
   ipaddr.IPv6.isValid(text) &&
   (!text.includes('.') || isIpv4(text.slice(text.lastIndexOf(':') + 1)));
 
-/** The internet routes it. */
+/** Whether the address is routable on the internet. */
 export const isPublicIpv4 = (text: string): boolean =>
   isIpv4(text) && ipaddr.IPv4.parse(text).range() === 'unicast';
 
@@ -26,17 +26,20 @@ export const isPublicIp = (text: string): boolean =>
 
 export const isIp = (text: string): boolean => isIpv4(text) || isIpv6(text);
 
-/** `07` can only mean 7, and records hold such numbers. `010` keeps its zero and is refused: some programs read it as 8. */
+/**
+ * `07` is unambiguous and occurs in stored records. `010` keeps its zero and is rejected, because some programs read it
+ * as octal.
+ */
 const withoutZeros = (text: string): string => text.replace(/(?<!\d)0(\d)(?!\d)/g, '$1');
 
-/** The address as it is kept: `fd00:0:0::01` → `fd00::1`. Undefined when the text is no address. */
+/** Returns the canonical address (`fd00:0:0::01` → `fd00::1`), or undefined if it is invalid. */
 export function ipAddress(text: string): string | undefined {
   if (isIpv6(text)) return ipaddr.IPv6.parse(text).toRFC5952String();
   const plain = withoutZeros(text);
   return isIpv4(plain) ? plain : undefined;
 }
 
-/** `10.0.0.0/8`, or one address, as it is kept. Undefined when the text is neither. */
+/** Returns the canonical form of an IPv4 range or address, or undefined if it is neither. */
 export function networkRange(text: string): string | undefined {
   const plain = withoutZeros(text);
   const isRange = /\/\d\d?$/.test(plain) && ipaddr.IPv4.isValidCIDRFourPartDecimal(plain);
@@ -45,7 +48,7 @@ export function networkRange(text: string): string | undefined {
 
 export const isIpv6Range = (text: string): boolean => isIpv6(text) || ipaddr.IPv6.isValidCIDR(text);
 
-/** `range` is a range or one address, of either family. Other text holds no address. */
+/** `range` is an IPv4 or IPv6 range, or a single address. An invalid range matches nothing. */
 export function isInRange(address: string, range: string): boolean {
   const [first = '', bits] = range.split('/');
   if (!isIp(address) || !isIp(first) || isIpv4(address) !== isIpv4(first)) return false;
@@ -53,7 +56,7 @@ export function isInRange(address: string, range: string): boolean {
   return ipaddr.isValidCIDR(whole) && ipaddr.parse(address).match(ipaddr.parseCIDR(whole));
 }
 
-/** An address or a range of either family. */
+/** An IPv4 or IPv6 address or range. */
 export const ipRangeSchema = z
   .string()
   .refine(
@@ -62,7 +65,7 @@ export const ipRangeSchema = z
   )
   .overwrite((text) => networkRange(text) ?? text);
 
-/** Another host needs the name of a network interface to reach it. */
+/** Other hosts can only reach a link-local address by specifying an interface. */
 export const isLinkLocal = (text: string): boolean =>
   isIpv6(text) && ipaddr.IPv6.parse(text).range() === 'linkLocal';
 

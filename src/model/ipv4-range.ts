@@ -1,9 +1,9 @@
-/** Ranges of IPv4 addresses, such as 198.19.0.0/16, and their arithmetic. The texts have passed ip.ts. */
+/** Arithmetic on IPv4 ranges, such as 198.19.0.0/16. Inputs must already be validated by ip.ts. */
 
 export interface Ipv4Range {
   /** The first address as a number. */
   readonly first: number;
-  /** How many bits all of its addresses share. */
+  /** Prefix length. */
   readonly bits: number;
 }
 
@@ -14,7 +14,7 @@ export const ipv4Number = (address: string): number =>
 export const ipv4Text = (address: number): string =>
   [24, 16, 8, 0].map((shift) => Math.floor(address / 2 ** shift) % 256).join('.');
 
-/** `10.0.0.0/8`, or one address. The text must fit `networkRangeSchema`. */
+/** Parses a range such as `10.0.0.0/8`, or a single address. The text must match `networkRangeSchema`. */
 export function ipv4Range(text: string): Ipv4Range {
   const [address = '', bits = '32'] = text.split('/');
   const size = 2 ** (32 - Number(bits));
@@ -23,7 +23,7 @@ export function ipv4Range(text: string): Ipv4Range {
 
 export const ipv4RangeText = ({ first, bits }: Ipv4Range): string => `${ipv4Text(first)}/${bits}`;
 
-/** How many addresses it has. */
+/** The number of addresses in the range. */
 export const ipv4Size = ({ bits }: Ipv4Range): number => 2 ** (32 - bits);
 
 export const ipv4Overlaps = (a: Ipv4Range, b: Ipv4Range): boolean =>

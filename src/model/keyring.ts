@@ -1,17 +1,17 @@
 /**
- * The keys that encrypt secrets, as the store holds them: each one wrapped for every server, and for the passphrase of
- * the backups. Only the private key on the disk of a server, or the passphrase, unwraps them.
+ * The stored encryption keys for secrets. Each is wrapped for every server and for the backup passphrase, so unwrapping
+ * it takes the private key on a server's disk, or the passphrase.
  */
 import { z } from 'zod';
 
 /** X25519, in base64url. */
 const publicKeySchema = z.string().regex(/^[\w-]{43}$/);
 
-/** Where a server receives keys. `epoch` is the trust epoch (auth.ts) in which it made its private key. */
+/** A server's public key for key wrapping. `epoch` is the trust epoch (auth.ts) in which the key pair was generated. */
 export const recipientSchema = z.object({ publicKey: publicKeySchema, epoch: z.number().int().min(0) });
 export type Recipient = Readonly<z.infer<typeof recipientSchema>>;
 
-/** The private key to this public key is computed from the passphrase and the salt. Nobody stores it. */
+/** The matching private key is derived from the passphrase and salt, and is never stored. */
 export const passphraseLockSchema = z.object({
   publicKey: publicKeySchema,
   salt: z.string().regex(/^[\w-]{22}$/),
@@ -20,12 +20,12 @@ export type PassphraseLock = Readonly<z.infer<typeof passphraseLockSchema>>;
 
 export const keyringSchema = z.object({
   v: z.literal(1),
-  /** The last one encrypts. The others stay, so that a new server can open an old backup. */
+  /** The last key is used for encryption. Earlier ones are retained so that a new server can decrypt old backups. */
   keys: z.array(
     z.object({
       id: z.string(),
       epoch: z.number().int().min(0),
-      /** By the public key of the recipient. */
+      /** Keyed by the recipient's public key. */
       wraps: z.record(z.string(), z.string()),
     }),
   ),

@@ -1,4 +1,4 @@
-/** A cell notes with which mounts and images each LRP has started last, because a restored store may not know that. */
+/** A cell records the mounts and images of each LRP's last start, because a restored store may not have them. */
 import { z } from 'zod';
 import { containerOf, dataPlaces } from './data-places.ts';
 import type { DesiredLrp } from './desired-lrp.ts';
@@ -6,19 +6,19 @@ import { processGuidSchema } from './ids.ts';
 import { imageToRun } from './image-name.ts';
 import type { VolumeId } from './volume-use.ts';
 
-/** They are a part of the presence, which must stay small. */
+/** Capped to keep the presence record small. */
 export const lastStartsMax = 64;
 const placesMax = 8;
 
 const writtenPlaceSchema = z.object({
-  /** Absent: the main container. */
+  /** Omitted for the main container. */
   sidecar: z.string().optional(),
   path: z.string(),
   /** As in `DataPlace`. */
   source: z.string(),
-  /** The name of the volume. Absent: a directory of the host. */
+  /** Volume name. Omitted for a bind mount. */
   volume: z.string().optional(),
-  /** It stays the same in a rename. Absent: a directory of the host, or one volume for each instance. */
+  /** Stable across renames. Omitted for bind mounts and per-instance volumes. */
   volumeId: z.string().optional(),
   image: z.string(),
 });
@@ -29,16 +29,16 @@ export const lastStartSchema = z.object({
   places: z.array(writtenPlaceSchema).max(placesMax),
   /** The definition that ran, if its container had an anonymous volume. No other definition inherits that data. */
   withAnonymousVolume: z.string().optional(),
-  /** By the clock of the cell. */
+  /** Start time, by the host's clock. */
   at: z.number(),
-  /** When the store that knew of it was restored. 0: never. */
+  /** The store's last restore time as of this start, or 0 if it had never been restored. */
   restoredAt: z.number(),
 });
 export type LastStart = Readonly<z.infer<typeof lastStartSchema>>;
 
 type IdOf = (volume: VolumeId) => string | undefined;
 
-/** The volumes and host directories that its containers write. */
+/** Returns the volumes and host directories that the LRP's containers can write to. */
 export const writtenPlaces = (lrp: DesiredLrp, idOf: IdOf): WrittenPlace[] =>
   dataPlaces(lrp)
     .filter(({ isWritten }) => isWritten)
@@ -50,14 +50,14 @@ export const writtenPlaces = (lrp: DesiredLrp, idOf: IdOf): WrittenPlace[] =>
       return { sidecar, path, source, volume, volumeId, image };
     });
 
-/** The notes with this start, which comes last. The same list: there is nothing to note. */
+/** Appends this start to the history. Returns the same array if there is nothing to record. */
 export function withStart(
   starts: readonly LastStart[],
   lrp: DesiredLrp,
   idOf: IdOf,
   start: Omit<LastStart, 'guid' | 'places'>,
 ): readonly LastStart[] {
-  // The runs of one-shot services have notes of their own.
+  // One-shot runs are recorded separately.
   if (lrp.completes === 'must' || lrp.rehearsal !== undefined) return starts;
   const places = writtenPlaces(lrp, idOf).slice(0, placesMax);
   const others = starts.filter(({ guid }) => guid !== lrp.guid);

@@ -1,21 +1,21 @@
-/** Finds the line that says why a program ended, among the last lines that it wrote. */
+/** Finds the line in a program's final output that explains why it exited. */
 
-/** Lines that programs write below the line that says why. */
+/** Matches lines that follow an error message, such as stack frames. */
 const isBelow = (line: string): boolean =>
   /^\s/.test(line) ||
   !/\p{L}/u.test(line) ||
   /^(?:Node\.js v\d|goroutine \d|exit status \d|\S+\(.*\)$)/.test(line);
 
 const time = /^\[?\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?: ?(?:Z|UTC|[+-]\d\d:?\d\d))?\]?\s+/;
-/** With `--init`, this says that the command could not start. */
+/** With `--init`, this prefix means that the command could not start. */
 const init = /^\[FATAL tini \(\d+\)\] /;
 const process = /^\[\d+\]:?\s+/;
-/** Every line of this kind is an error, so the word says nothing. */
+/** The line is known to be an error, so its log level adds nothing. */
 const level = /^\[?(?:error|err|fatal|crit|critical|emerg|panic)\]?(?:: *| +(?=\S))/i;
 
 /**
- * The last line that is not indented, without its time and level: `cannot open /etc/app.conf`. '' when there is no line
- * with words.
+ * Returns the last unindented line without its timestamp and level, such as `cannot open /etc/app.conf`. Returns '' if
+ * all lines are blank.
  */
 export function lastWords(lines: readonly string[]): string {
   const line = lines[reasonIndex(lines)] ?? lines.findLast((each) => /\S/.test(each)) ?? '';
@@ -23,12 +23,12 @@ export function lastWords(lines: readonly string[]): string {
   return bare === '' ? line.trim() : bare;
 }
 
-/** So many of the last lines are read, because a stack trace may be long. */
+/** Number of trailing lines to read, enough for a long stack trace. */
 export const traceLinesMax = 300;
 
-/** Where the line is that says why, or -1. */
+/** Returns the index of the line that explains the exit, or -1. */
 export const reasonIndex = (lines: readonly string[]): number =>
   lines.findLastIndex((line) => !isBelow(line));
 
-/** What a container says when the kernel cannot run its program. */
+/** Matches the error that a container prints when the kernel cannot execute its binary. */
 export const isFormatError = (line: string): boolean => /exec format error/i.test(line);

@@ -6,7 +6,7 @@ type Work = Parameters<typeof hasOptionsOrDevices>[0] &
   Pick<Defined, 'labels' | 'placement' | 'healthcheck'> &
   Partial<Pick<Defined, 'fixedPorts' | 'completes' | 'restart'>>;
 
-/** In words. Undefined: nothing. */
+/** Describes the first such option that the workload uses, if any. */
 export function laterOptionOf(work: Work): string | undefined {
   const { fixedPorts = [], labels } = work;
   if (hasOptionsOrDevices(work)) return 'container options and devices';

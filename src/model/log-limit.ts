@@ -1,4 +1,4 @@
-/** How much each instance of an LRP may write to its log, as in Diego. */
+/** Per-instance log rate limits, as in Diego. */
 import { z } from 'zod';
 
 export const logLimitMax = 2 ** 30;
@@ -11,13 +11,13 @@ export interface LogLimit {
 
 type Limited = { readonly [Name in 'logLinesPerSecond' | 'logBytesPerSecond']?: number | null | undefined };
 
-/** Undefined: it has none. */
+/** Returns undefined if no limit is set. */
 export function logLimitOf({ logLinesPerSecond, logBytesPerSecond }: Limited = {}): LogLimit | undefined {
   const [lines, bytes] = [logLinesPerSecond ?? undefined, logBytesPerSecond ?? undefined];
   return (lines ?? bytes) === undefined ? undefined : { lines, bytes };
 }
 
-/** `500`, `64K` or `1.5MiB`. Undefined: it is no size, or too large. */
+/** Parses a size such as `500`, `64K` or `1.5MiB`. Returns undefined if it is invalid or too large. */
 export function logBytesIn(text: string): number | undefined {
   const [, amount, unit = 'b'] = /^(\d+(?:\.\d+)?) ?(?:([kmg])(?:i?b)?|b)?$/i.exec(text) ?? [];
   const bytes = Math.ceil(Number(amount) * 1_024 ** 'bkmg'.indexOf(unit.toLowerCase()));

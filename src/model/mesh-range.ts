@@ -1,6 +1,6 @@
 /**
- * The addresses of the mesh. The lower half of its range has the hosts. Each host also has a twin address in the upper
- * half, which never takes a relay. So a host can try the direct path while it uses another one.
+ * Mesh address allocation. Hosts use the lower half of the range. Each also has a twin address in the upper half that
+ * is never relayed, so it can probe the direct path while using a relay.
  */
 import { splitPort, withPort } from './address.ts';
 import { ipAddress, isLinkLocal, networkRange } from './ip.ts';
@@ -18,8 +18,8 @@ export function isHostAddress(range: string, address: string): boolean {
 }
 
 /**
- * The one after the highest, so that the address of a removed host rests: a host that was away may still trust it.
- * Undefined: the range is full.
+ * Allocates after the highest address to delay reuse, because an offline host may still trust a removed host's address.
+ * Returns undefined if the range is full.
  */
 export function nextAddress(range: string, taken: readonly string[]): string | undefined {
   const hosts = hostsOf(range);
@@ -33,10 +33,10 @@ export function nextAddress(range: string, taken: readonly string[]): string | u
   return undefined;
 }
 
-/** A VPN may replace the default route by two halves of all addresses. The routes of the mesh are more exact. */
+/** Ignores broad routes, such as the two /1 routes that VPNs use as a default route. Mesh routes are more specific. */
 const leastBits = 8;
 
-/** The first of these routes that leads into the range. */
+/** Returns the first route that overlaps the range. */
 export const routeInto = (range: string, routes: readonly string[]): string | undefined =>
   routes.find(
     (route) =>
@@ -45,7 +45,7 @@ export const routeInto = (range: string, routes: readonly string[]): string | un
       ipv4Overlaps(ipv4Range(route), ipv4Range(range)),
   );
 
-/** The setting `mesh.endpoint` as `ADDRESS:PORT`. Undefined: no other host could send there. */
+/** Normalizes `mesh.endpoint` to `ADDRESS:PORT`. Returns undefined if other hosts could not reach it. */
 export function endpointOf(text: string, defaultPort: number): string | undefined {
   const { host, port } = splitPort(text) ?? { host: text, port: defaultPort };
   const address = ipAddress(host);

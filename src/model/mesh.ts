@@ -4,20 +4,23 @@ import { splitPort } from './address.ts';
 import { cellIdSchema } from './ids.ts';
 import { ipAddress } from './ip.ts';
 
-/** The rules take every interface named `skep-…` for a container's bridge. packaging/mesh.sh has the name too. */
+/**
+ * Has no hyphen, because the network rules treat any `skep-…` interface as a container bridge. Also used in
+ * packaging/mesh.sh.
+ */
 export const meshInterface = 'skepwg';
 /** The UDP port of WireGuard. */
 export const defaultMeshPort = 7403;
 export const defaultMeshRange = '198.18.0.0/16';
-/** Of the interface. WireGuard adds up to 80 bytes. */
+/** The interface MTU. WireGuard adds up to 80 bytes. */
 export const meshMtu = 1280;
 
-/** A public key of WireGuard: 32 bytes in base64. */
+/** A WireGuard public key: 32 bytes in base64. */
 export const meshKeySchema = z
   .string()
   .regex(/^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/, 'must be a WireGuard public key');
 
-/** It goes into the settings of WireGuard, so it is never a name, and never other text. */
+/** Strictly an IP address and port, because it is written into the WireGuard configuration. */
 export const meshEndpointSchema = z
   .string()
   .max(64)
@@ -38,9 +41,9 @@ export const meshHostSchema = z.object({
   address: z.ipv4(),
   /** The same for all hosts. */
   range: meshRangeSchema,
-  /** Where others reach its WireGuard, such as `203.0.113.5:7403`. Absent: it is behind NAT. */
+  /** Its WireGuard endpoint, such as `203.0.113.5:7403`. Omitted if it is behind NAT. */
   endpoint: meshEndpointSchema.optional(),
-  /** `true`: an admin has asked for a new key, and the host has not made one yet. */
+  /** Whether an admin has requested a new key that the host has not generated yet. */
   needsNewKey: z.boolean().optional(),
 });
 export type MeshHost = z.infer<typeof meshHostSchema>;

@@ -1,4 +1,4 @@
-/** What a container mounts: a volume of its application, or a directory or file of its host. */
+/** Container mounts: application volumes and bind mounts. */
 
 import { z } from 'zod';
 import { isDataDirectory } from './host-mounts.ts';
@@ -21,7 +21,7 @@ export const dataDirectorySchema = absolute('on the host').refine(
 const placeShape = {
   /** Path inside the container. */
   path: containerPathSchema,
-  /** `true`: the container cannot change it. */
+  /** Mounts it read-only. */
   readOnly: z.boolean().optional(),
 };
 
@@ -29,11 +29,14 @@ const volumeMountSchema = z.strictObject({
   kind: z.literal('volume'),
   /** Name of a volume of the same application. Skep creates it when it is first used. */
   volume: volumeNameSchema,
-  /** `true`: each instance has a volume of its own, such as `data.0`. With `everyCell` each cell has, such as `data.host-a`. */
+  /**
+   * Gives each instance its own volume, such as `data.0`. With `everyCell`, there is one per host, such as
+   * `data.host-a`.
+   */
   each: z.boolean().optional(),
-  /** `true`: a new volume stays empty. Otherwise it gets the files that the image has at `path`. */
+  /** Leaves a new volume empty instead of copying in the image's files at `path`. */
   noCopy: z.boolean().optional(),
-  /** Only this directory or file of the volume, such as `uploads/2024`. A directory that is missing is created. */
+  /** Mounts only this path within the volume, such as `uploads/2024`. A missing directory is created. */
   subpath: z
     .string()
     .max(1_024)
@@ -47,9 +50,9 @@ const volumeMountSchema = z.strictObject({
 
 const hostMountSchema = z.strictObject({
   kind: z.literal('host'),
-  /** A directory or file of the host. The settings of the cell must allow it. */
+  /** A directory or file on the host. The host's settings must allow it. */
   source: absolute('on the host').or(z.literal('/')),
-  /** `true`: a missing directory is created. Otherwise the container waits for it. */
+  /** Creates the directory if it is missing. Otherwise the container waits for it. */
   create: z.boolean().optional(),
   ...placeShape,
 });

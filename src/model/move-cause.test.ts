@@ -16,7 +16,7 @@ test.each<[cause: MoveCause, text: string]>([
   ],
   [andLost({ code: 'told', said: 'stopped on request' }, a), 'stopped on request; host a is lost'],
   [andLost({ code: 'removed' }, undefined), 'the service was removed; it is not assigned to a host'],
-])('%j is said as "%s", and kept in a record as it is', (cause, text) => {
+])('formats %j as "%s" and stores it unchanged', (cause, text) => {
   expect(moveText(cause)).toBe(text);
   expect(moveCauseSchema.parse(cause)).toEqual(cause);
 });

@@ -1,6 +1,6 @@
 /**
- * Why the brain or an operator stops, moves or starts something. Records and the event log hold the cause for programs,
- * and the phrase of `moveText` for people and for older releases.
+ * Why the brain or an operator stops, moves or starts something. Records and events store both the machine-readable
+ * cause and the `moveText` phrase, which is for users and older releases.
  */
 import { z } from 'zod';
 import type { CellId } from './ids.ts';
@@ -15,7 +15,7 @@ const phrases = {
   removed: () => 'the service was removed',
   unknown: () => 'the service does not exist',
   missing: () => 'an instance is missing',
-  /** Instance `by` of `priority` needs the room. */
+  /** Instance `by`, with priority `priority`, needs the capacity. */
   preempted: ({ by, priority }) => `preempted by ${by}, which has priority ${priority}`,
   replaced: ({ cellId }) => `its replacement is running on ${cellId}`,
   crashed: ({ count }) => `restart after crash ${count}`,
@@ -84,9 +84,9 @@ const fields = {
   definition: z.number().int().optional(),
   said: z.string().optional(),
   volume: z.string().optional(),
-  /** No replacement runs yet. */
+  /** No replacement is running yet. */
   isUnreplaced: z.boolean().optional(),
-  /** Its cell is lost too. Empty when the record names no cell. */
+  /** Set if its host is also lost. Empty if the record has no host. */
   lostCell: z.string().optional(),
 };
 type Fields = Readonly<z.infer<z.ZodObject<typeof fields>>>;
@@ -103,7 +103,7 @@ export function moveText(cause: MoveCause): string {
   return phrase + unreplaced + (cause.lostCell === undefined ? '' : `; ${lostText(cause.lostCell)}`);
 }
 
-/** Adds that its cell is lost too, so nobody can tell it to stop. */
+/** Adds that the instance's cell is lost, so no stop request can reach it. */
 export const andLost = (cause: MoveCause, cellId: CellId | undefined): MoveCause => ({
   ...cause,
   lostCell: cellId ?? '',

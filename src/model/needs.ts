@@ -1,4 +1,4 @@
-/** What work asks of a cell besides room and placement rules. */
+/** What a workload requires of a cell, besides capacity and placement rules. */
 
 import { type ContainerRight, rightsOf, rightText } from './container-rights.ts';
 import type { DesiredLrp } from './desired-lrp.ts';
@@ -12,13 +12,13 @@ export interface Needs {
   readonly hasSidecars?: boolean;
   readonly runsSteps?: boolean;
   readonly devices: DeviceCounts;
-  /** All of it in words. Equal words mean equal needs. */
+  /** A description of all requirements. Equal strings mean equal requirements. */
   readonly text: string;
 }
 
 const known = new WeakMap<DesiredLrp | Task, Needs>();
 
-/** Undefined for most work. All instances of an LRP share the answer. */
+/** Returns undefined for most workloads. The result is cached and shared by an LRP's instances. */
 export function needsOf(work: DesiredLrp | Task): Needs | undefined {
   const limitsEgress = 'service' in work && work.service?.egress !== undefined;
   const runsSteps =

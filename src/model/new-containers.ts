@@ -1,4 +1,4 @@
-/** Whether a cell's engine can start new containers. Apart from the schemas, which the CLI does not load. */
+/** Whether a cell's engine can start new containers. Kept separate from the schemas, which the CLI does not load. */
 import type { HostProblem, HostProblemCode } from './host-problem.ts';
 
 const takingNothing: readonly string[] = [
@@ -7,7 +7,7 @@ const takingNothing: readonly string[] = [
   'disk.failing',
 ] satisfies HostProblemCode[];
 
-/** Why the engine can make no new container; undefined when it can. Those that run keep running. */
+/** Returns why the engine cannot create containers, or undefined if it can. Running containers are unaffected. */
 export function noNewContainers(problems: readonly HostProblem[] = []): string | undefined {
   if (problems.some(({ code }) => code === 'network.docker'))
     return "Docker's firewall rules are missing (run 'systemctl restart docker' on that host)";

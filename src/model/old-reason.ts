@@ -1,11 +1,11 @@
 /**
- * Finds the cause of a crash in its sentence. Cells and servers of the release of commit 2c18f6e write only the
- * sentence, so these patterns must match its words. All other code asks `lastCrash`.
+ * Derives a crash cause from its reason text. The release at commit 2c18f6e writes only the text, so these patterns
+ * must match its wording. All other code should call `lastCrash`.
  */
 import type { CrashCause } from './crash-cause.ts';
 import { signalOf } from './exit-status.ts';
 
-/** Why an instance crashed last. Undefined when it never crashed, or when no reason is known. */
+/** Returns the cause of the last crash, or undefined if there was none or its reason is unknown. */
 export function lastCrash({
   crashCause,
   crashReason,
@@ -24,7 +24,7 @@ const sentences: readonly (readonly [RegExp, (match: RegExpExecArray) => CrashCa
     ([, s]) => ({ code: 'start-timeout', afterMs: Number(s) * 1_000 }),
   ],
   [/^Instance became unhealthy/, () => ({ code: 'check-failed' })],
-  // The sentence does not say whether the name is wrong or the registry does not answer.
+  // The text does not distinguish a wrong name from an unreachable registry.
   [/^failed to create container: cannot pull image /, () => ({ code: 'image-unreachable' })],
   [/^failed to run container: .*the command cannot be run in this image/, () => ({ code: 'command' })],
   [/^failed to (?:create|run) container/, () => ({ code: 'refused' })],

@@ -1,8 +1,8 @@
-/** A cell notes the runs of one-shot instances on its disk, because a restored store has forgotten the last ones. */
+/** A cell records one-shot runs on disk, because a restored store is missing the most recent ones. */
 import { z } from 'zod';
 import { processGuidSchema } from './ids.ts';
 
-/** They are a part of the presence, which must stay small. */
+/** Capped to keep the presence record small. */
 export const runsMax = 48;
 const runsPerLrpMax = 16;
 
@@ -10,28 +10,28 @@ export const runSchema = z.object({
   guid: processGuidSchema,
   index: z.number().int().min(0),
   instanceGuid: z.string().max(128),
-  /** A hash of its definition. Numbers of definitions repeat after a restore. */
+  /** A hash of its definition, because definition numbers can repeat after a restore. */
   hash: z.string().max(64),
-  /** False: it has only begun. */
+  /** False if the run has only started. */
   hasCompleted: z.boolean(),
-  /** When it completed or began, by the clock of the cell. */
+  /** When it completed or started, by the host's clock. */
   at: z.number(),
-  /** When the store that knew of it was restored. 0: never. */
+  /** The store's last restore time as of this run, or 0 if it had never been restored. */
   restoredAt: z.number(),
 });
 export type Run = Readonly<z.infer<typeof runSchema>>;
 
-/** What a server tells a cell about an instance that may end for good. */
+/** A server's instructions to a cell for a one-shot instance. */
 export const runOrderSchema = z.object({
   hash: runSchema.shape.hash,
-  /** It has completed at this time, before the store was restored. The cell reports that, and starts nothing. */
+  /** When it completed, before the store was restored. The host reports the completion instead of starting it. */
   completedAt: z.number().optional(),
-  /** It may have run before the store was restored, and nobody has asked for it since. The cell starts nothing. */
+  /** It may have run before the store was restored and no rerun has been requested, so the host does not start it. */
   isHeld: z.boolean().optional(),
 });
 export type RunOrder = Readonly<z.infer<typeof runOrderSchema>>;
 
-/** The notes with one more, which comes last. One busy LRP does not push out all others. */
+/** Appends a run to the history. A per-LRP cap stops one busy LRP from evicting all others. */
 export function withRun(runs: readonly Run[], run: Run): Run[] {
   const isSame = ({ guid, index, hash }: Run) =>
     guid === run.guid && index === run.index && hash === run.hash;

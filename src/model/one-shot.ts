@@ -1,12 +1,12 @@
-/** Instances that may end for good: those of an LRP with `completes`. */
+/** One-shot instances: those of an LRP with `completes`, which can exit without being restarted. */
 import { type ActualLrp, awaitingHome, withDefinition } from './actual-lrp.ts';
 import { type CrashCause, hasStarted, wentDownWithHost } from './crash-cause.ts';
 import type { Defined } from './definition.ts';
 import type { Millis } from './ids.ts';
 
 /**
- * `completed`: it has done its work. `failed`: it may have done a part of it, so only an operator repeats it. Undefined:
- * it is a crash like any other.
+ * `completed`: the work is done. `failed`: it may be partly done, so only an operator can rerun it. An ordinary crash
+ * has no ending.
  */
 type Ending = 'completed' | 'failed';
 
@@ -30,17 +30,17 @@ export function endingOf(
   if (isClean) return 'completed';
   if (completes === 'may' && (noRestart !== true || isStoppedFromOutside(cause))) return undefined;
 
-  // The policy of a job repeats what failed by itself, but not what its host or somebody else has cut short.
+  // A job's restart policy retries its own failures, but not runs interrupted by the host or from outside.
   const isCutShort = cause.isUnseen === true || cause.code === 'vanished';
   if (completes === 'must' && restart !== undefined && !isCutShort) return undefined;
   return hasStarted(cause.code) ? 'failed' : undefined;
 }
 
-/** Whether a failed instance may have done a part of its work, so that only an operator repeats it. */
+/** Whether rerunning a failed instance needs an operator, because its work may be partly done. */
 export const needsConsent = (lrp: Pick<Defined, 'completes' | 'noRestart'> | undefined): boolean =>
   lrp?.completes === 'must' || lrp?.noRestart === true;
 
-/** It has ended well, now or before an update that failed. Its crashes do not count any more. */
+/** Marks an instance as completed, either now or before a failed update, and resets its crashes. */
 export function complete(
   lrp: ActualLrp,
   completed: NonNullable<ActualLrp['completed']>,

@@ -1,6 +1,6 @@
-/** The hashes of htpasswd that routes take. */
+/** The htpasswd hash formats that routes accept. */
 
-/** HAProxy checks `quick` ones for each request, in 3 ms at most. It remembers the result of the slower kinds. */
+/** HAProxy verifies `quick` hashes on every request, in at most 3 ms. It caches the results for slower kinds. */
 export type HashKind = 'quick' | 'bcrypt' | 'apr1' | 'sha1';
 
 const forms: readonly (readonly [RegExp, HashKind])[] = [
@@ -16,6 +16,6 @@ const forms: readonly (readonly [RegExp, HashKind])[] = [
 export const hashKindOf = (hash: string): HashKind | undefined =>
   forms.find(([form]) => form.test(hash))?.[1];
 
-/** One check would keep other clients waiting for half a second or more. */
+/** True if verifying the hash would block other clients for half a second or more. */
 export const isTooSlow = (hash: string): boolean =>
   hashKindOf(hash) === undefined && /^\$(2[aby]\$(1[3-9]|[2-9])|[56]\$rounds|y\$)/.test(hash);

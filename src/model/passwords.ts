@@ -1,14 +1,17 @@
-/** Which names and texts look like a password. `skep up` makes secrets of them, and cells hide them. */
+/** Detects names and values that look like passwords. `skep up` turns them into secrets, and cells redact them. */
 
 const passwordWord =
   /PASS(WORD|WD|PHRASE)|(SECRET|TOKEN|APIKEY)S?(_|$)|(^|_)(PASS|PW|KEYS?|SALT|CREDENTIALS?)(_|$)|._PWD$/;
 /** Names without a separator, such as `DBPASS`, and the variable of redis-cli. */
 const joinedWord =
   /((DB|SQL|ROOT|ADMIN|USER|SMTP)(PASS|PWD?)|(SECRET|ACCESS|PRIVATE|MASTER|LICENSE)KEY)(_|$)|CLI_AUTH$/;
-/** `DB_PASSWORD_FILE` and `TOKEN_TTL` say something about a password, and hold none. */
+/** Names such as `DB_PASSWORD_FILE` and `TOKEN_TTL` describe a password without containing one. */
 const aboutWord =
   /PUBLIC_KEY|_(FILE|PATH|DIR|URL|URI|HOST|PORT|DOMAIN|NAME|TYPE|MODE|METHOD|ALGORITHM|VERSION|IMAGE|TAG|HEADER|PREFIX|(EN|DIS)ABLED?|REQUIRED|LENGTH|SIZE|TTL|EXPIRY|EXPIRATION|LIFETIME|TIMEOUT|SECONDS|MINUTES|HOURS|DAYS)$/;
-/** In a URL, or as `password=…` in an option or a connection string. The container's shell fills in `$NAME`. */
+/**
+ * Matches a password in a URL, or `password=…` in an option or connection string. Skips `$NAME`, which the container's
+ * shell expands.
+ */
 export const innerPassword =
   /(?<=:\/\/[^\s:/@]{0,256}:)(?!\$\{?\w+\}?@)[^\s/@]+(?=@)|(?<=password=["']?)[^\s;&"'$`][^\s;&"']*/gi;
 
@@ -27,13 +30,13 @@ export const holdsPassword = (name: string, value: string): boolean =>
 const commandPassword =
   /(?:\b\w{0,32}(?:PASS|PWD|SECRET|TOKEN|AUTH)\w{0,32}=|--(?:require)?pass\w{0,8}[= ]| -p| -a )(?:'([^']+)'|"([^"]+)"|([^\s;&|]+))/g;
 
-/** The passwords that a line for a shell spells out. */
+/** Returns the literal passwords in a shell command. */
 export const passwordsOfCommand = (line: string): string[] => [
   ...(line.match(innerPassword) ?? []),
   ...[...line.matchAll(commandPassword)].map(([, single, double, bare]) => single ?? double ?? bare ?? ''),
 ];
 
-/** What comes before a password: a long flag, the short flags of mysql and redis-cli, and the user of a DSN of Go. */
+/** Password prefixes: a long flag, the short flags of mysql and redis-cli, and the user in a Go DSN. */
 const passwordPlace = [
   /--(?:[\w-]{0,32}(?:password|secret|token)|requirepass|masterauth)[= ](?!-)/,
   /\b(?:mysql|mariadb)[^;&|]{0,256} -p/,
@@ -44,7 +47,7 @@ const passwordPlace = [
     new RegExp(`${source}(?:'([^'$\`][^']*)'|"([^"$\`][^"]*)"|["']?([^\\s"'$\`][^\\s"';&|]*))`, 'g'),
 );
 
-/** The passwords that a line spells out in a place that `innerPassword` does not cover. */
+/** Returns literal passwords in positions that `innerPassword` does not cover. */
 export const spelledPasswords = (line: string): string[] =>
   passwordPlace
     .flatMap((place) => [...line.matchAll(place)])

@@ -13,7 +13,7 @@ test.each([
   expect([hasPipeline(command), hidesFailures(command)]).toEqual([isPipeline, isHidden]);
 });
 
-test('a failure inside a pipeline counts, or the output says that it cannot', () => {
+test('a failure inside a pipeline fails the command, or missing pipefail support is reported', () => {
   expect(spawnSync('/bin/sh', strictShellArgs('false | true')).status).toBe(1);
   const { status, stdout } = spawnSync('/bin/sh', strictShellArgs('false | true'), {
     env: { PATH: '/none' },

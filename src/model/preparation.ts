@@ -1,10 +1,10 @@
-/** An old instance must stop before its replacement starts. Before that, a cell gets what the replacement needs. */
+/** When an old instance must stop before its replacement starts, a cell first fetches what the replacement needs. */
 import { z } from 'zod';
 import { cellIdSchema } from './ids.ts';
 
 export const preparationSchema = z.object({
   cellId: cellIdSchema,
-  /** The cell has answered. */
+  /** Whether the host has responded. */
   isDone: z.boolean().optional(),
   /** Why the replacement could not start there. */
   failure: z.string().optional(),

@@ -18,12 +18,12 @@ export const interfaceSchema = z
 
 export const wantedAddressSchema = z.object({
   address: publicIpSchema,
-  /** Absent: each host takes the interface on the network of the address, or else that of its default route. */
+  /** By default, each host uses the interface on the address's network, or else that of its default route. */
   interface: interfaceSchema.optional(),
 });
 export type WantedAddress = Readonly<z.infer<typeof wantedAddressSchema>>;
 
-/** VRRP tells addresses apart by this number. */
+/** The VRRP virtual router ID, which is unique per address. */
 const routerId = z.number().int().min(1).max(255);
 
 export const publicAddressSchema = z.object({
@@ -34,37 +34,40 @@ export const publicAddressSchema = z.object({
 });
 export type PublicAddress = Readonly<z.infer<typeof publicAddressSchema>>;
 
-/** One record holds all, because no two may have the same `routerId`. */
+/** All addresses share one record, so that each `routerId` stays unique. */
 export const publicAddressesSchema = z.object({ v: z.literal(1), all: z.array(publicAddressSchema) });
 export type PublicAddresses = Readonly<z.infer<typeof publicAddressesSchema>>;
 
-/** What the servers ask of one host. */
+/** A host's assignment for one public address. */
 export const addressDutySchema = z.object({
   ...wantedAddressSchema.shape,
   routerId,
-  /** The highest one takes an address that nobody holds. Absent: this host must not hold it. */
+  /** The host with the highest priority claims an unassigned address. Omitted if this host must not hold it. */
   priority: z.number().int().min(1).max(254).optional(),
-  /** The `via` of the host that gives the address up. It gets the packets of the connections that it has begun. */
+  /**
+   * The `via` address of the host that is releasing the address. Packets for its existing connections are relayed
+   * there.
+   */
   relayTo: publicIpSchema.optional(),
-  /** `true`: this is no edge host any more, but it serves its last routes until another host holds the address. */
+  /** Set on a former edge host, which serves its last routes until another host takes over the address. */
   keepsRoutes: z.boolean().optional(),
 });
 export type AddressDuty = Readonly<z.infer<typeof addressDutySchema>>;
 
-/** What one host says in its presence. */
+/** A host's reported status for one public address. */
 export const addressReportSchema = z.object({
   address: publicIpSchema,
   holds: z.boolean(),
-  /** Its keepalived would take the address. */
+  /** Whether its keepalived is ready to take over the address. */
   isReady: z.boolean(),
-  /** It gave the address up a short time ago, and may still have connections. */
+  /** Whether it recently released the address and may still have connections. */
   isFinishing: z.boolean(),
-  /** Why it cannot do its duty. */
+  /** Why it cannot carry out its assignment. */
   problem: z.string().max(256).optional(),
   interface: z.string().max(15).optional(),
   /** Its own address on that interface. */
   via: publicIpSchema.optional(),
-  /** The `relayTo` of its duty, once it has acted on it. */
+  /** The `relayTo` from its assignment, once applied. */
   relayTo: publicIpSchema.optional(),
 });
 export type AddressReport = Readonly<z.infer<typeof addressReportSchema>>;

@@ -1,7 +1,6 @@
 /**
- * What the leader notes about the servers: which are silent and since when, the change in progress, what comes next,
- * and how the last change ended. It is one record, `brain/quorum`, so a new leader continues where the last one
- * stopped.
+ * The leader's view of server membership: unresponsive members, and the current, next and last changes. Stored in one
+ * record, `brain/quorum`, so a new leader can resume from it.
  */
 import { z } from 'zod';
 import type { Millis } from './ids.ts';
@@ -21,35 +20,37 @@ export const automatic = 'automatic';
 
 export const quorumSchema = z.object({
   v: z.literal(1),
-  /** Members that do not answer the leader, and since when. */
+  /** When each unresponsive member stopped responding to the leader. */
   silentSince: z.record(z.string(), z.number()).default({}),
   change: quorumChangeSchema.optional(),
-  /** What the leader does next by itself. Without `at` it waits for what `text` says, also during a change. */
+  /**
+   * The leader's next automatic action. Without `at`, it is waiting for the condition in `text`, even during a change.
+   */
   next: z.object({ text: z.string(), at: z.number().optional() }).optional(),
   last: quorumChangeSchema
     .extend({ endedAt: z.number(), isDone: z.boolean(), outcome: z.string() })
     .optional(),
-  /** Hosts that the leader does not make servers by itself, and why. Without `until`, somebody must add them. */
+  /** Hosts excluded from automatic promotion, and why. Without `until`, they must be added manually. */
   passedOver: z.record(z.string(), z.object({ until: z.number().optional(), why: z.string() })).default({}),
-  /** Servers from before a restore, which should join again. Until then no other host takes their place. */
+  /** Servers expected to rejoin after a restore. They are not replaced before `until`. */
   awaited: z.object({ servers: z.array(z.string()), until: z.number() }).optional(),
 });
 export type Quorum = Readonly<z.infer<typeof quorumSchema>>;
 export const emptyQuorum: Quorum = quorumSchema.parse({ v: 1 });
 
-/** How long an operator has to let the other servers join again after a restore. */
+/** Time allowed for the other servers to rejoin after a restore. */
 export const serversRejoinMs = 60 * 60_000;
 
-/** The record of a store that was restored at `now` on one of its servers. */
+/** Builds the initial record for a store restored onto one of its servers at `now`. */
 export function quorumAwaiting(servers: readonly string[], now: Millis): Quorum {
   if (servers.length === 0) return emptyQuorum;
   return { ...emptyQuorum, awaited: { servers: [...servers], until: now + serversRejoinMs } };
 }
 
-/** How many of `voters` servers make a majority. */
+/** The quorum size for `voters` servers. */
 export const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1;
 
-/** How many of `voters` servers can fail while the rest is a majority. */
+/** How many of `voters` servers can fail without losing quorum. */
 export const lossesSurvived = (voters: number): number => Math.max(0, voters - majorityOf(voters));
 
 export interface LinkedServer {
@@ -93,11 +94,11 @@ export interface RemovalCount {
   readonly left: number;
   readonly reachable: number;
   readonly needed: number;
-  /** A majority of those that are left answers. */
+  /** Whether a quorum of the remaining voters is reachable. */
   readonly isSafe: boolean;
 }
 
-/** What happens to the majority when one voter is removed. */
+/** Computes the effect of removing a voter on the quorum. */
 export function withoutVoter(voters: readonly Voter[], server: string): RemovalCount {
   const rest = voters.filter((voter) => voter.server !== server);
   const reachable = rest.filter(({ isReachable }) => isReachable).length;
@@ -105,9 +106,9 @@ export function withoutVoter(voters: readonly Voter[], server: string): RemovalC
   return { left: rest.length, reachable, needed, isSafe: rest.length > 0 && reachable >= needed };
 }
 
-/** What the choice of servers must know about a mesh. */
+/** Mesh connectivity, as needed to choose servers. */
 export interface MeshLinks {
   hasEndpoint(host: string): boolean;
-  /** The round trip. Undefined: the path is relayed, broken, too narrow or not known. */
+  /** Round-trip time. Undefined if the path is relayed, broken or unknown, or its MTU is too small. */
   directMs(a: string, b: string): number | undefined;
 }

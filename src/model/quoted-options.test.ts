@@ -22,7 +22,7 @@ test.each([
   expect(withoutQuotedOptions(shown)).toBe(shown);
 });
 
-test('only reasons change, and what should run stays', () => {
+test('redacts reasons but leaves arguments and environment values unchanged', () => {
   const text = `${mounting}${call}`;
   const json = JSON.stringify({ args: [text], env: [{ value: text }], trouble: { reason: text } });
   expect(parseReasons(json)).toEqual({ args: [text], env: [{ value: text }], trouble: { reason: mounting } });

@@ -1,18 +1,17 @@
 /**
- * The engine quotes the options of a volume or a log driver when it cannot use them, and they may hold a password. A
- * cell hides them by their values. But older cells do not, and records keep what they reported, even after the volume
- * is gone. So servers hide them by the engine's words whenever they read such text. The same holds for the arguments of
- * a check that has failed.
+ * Engine errors can quote volume or log driver options, including passwords. Cells redact them by value, but older
+ * cells do not, and their reports stay in records even after the volume is gone. So servers also redact by pattern
+ * whenever they read such text. The same applies to the arguments of a failed check.
  */
 import { shownLine, shownPath } from './shown-command.ts';
 
 const ofDriver =
   /mount(?:ing| local) volume|VolumeDriver\.|logging driver|-address should be|read the log of/;
 
-/** Up to the error of the kernel, or to the end of a text that was cut. */
+/** Matches up to the kernel's error, or to the end of truncated text. */
 const mountCall =
   /(?<=failed to mount local volume): mount .*?(?=: (?:no|not|bad|permission|invalid|connection|host|operation|protocol|network|input\/output|key|required|device|resource|stale) |$)/gs;
-/** Of a URL only the host stays. Some log services take their token in the path. */
+/** Keep only a URL's host, because some log services put their token in the path. */
 const url = /(?<=:\/\/)(?:[^\s/@]{1,512}@)?([^\s/"]*)[^\s"]*/g;
 const pair = /(?<=(?:pass|token|secret|key)\w{0,16}[=:])[^\s,]+/gi;
 
@@ -20,7 +19,7 @@ export const withoutQuotedOptions = (text: string): string =>
   ofDriver.test(text) ? text.replace(mountCall, '').replace(url, '$1').replace(pair, '(hidden)') : text;
 
 const ofCheck = /command '|HTTP request to '/;
-/** The second form is that of a text that was cut. */
+/** The second alternative matches truncated text. */
 const checkCommand =
   /(?<=command ').{1,4096}?(?=' (?:exited with status|failed: ))|(?<=(?:unsuccessful|last): command ').+/gs;
 const checkPath = /(?<=failed to make HTTP request to ').*?(?=' on port |$)/gs;
@@ -30,7 +29,7 @@ const withoutCheckArguments = (text: string): string =>
     .replace(checkCommand, (line) => shownLine(line.split(' ')))
     .replace(checkPath, (path) => shownPath(path));
 
-/** The fields in which records and cells keep a reason, or a sentence around it. */
+/** Fields in records and cell reports that may contain a failure reason. */
 const reasons: ReadonlySet<string> = new Set([
   'crashReason',
   'failureReason',
@@ -46,6 +45,6 @@ const revive = (field: string, value: unknown): unknown =>
     ? withoutCheckArguments(withoutQuotedOptions(value))
     : value;
 
-/** `JSON.parse` for what may hold the reason of a failed start. */
+/** Like `JSON.parse`, but redacts credentials in failure reasons. */
 export const parseReasons = (json: string): unknown =>
   ofDriver.test(json) || ofCheck.test(json) ? JSON.parse(json, revive) : JSON.parse(json);

@@ -1,4 +1,4 @@
-/** The moves of a rebalance, as one record. The brain makes a few of them at a time. */
+/** The moves of a rebalance, stored as one record. The brain runs a few at a time. */
 import { z } from 'zod';
 import {
   type CellId,
@@ -10,13 +10,13 @@ import {
   processGuidSchema,
 } from './ids.ts';
 
-/** One record must stay well below the size that the store accepts in one write. */
+/** Keeps the record well below the store's write size limit. */
 export const rebalanceMovesMax = 1_000;
 
 const moveSchema = z.object({
   guid: processGuidSchema,
   index: z.number().int().min(0),
-  /** The instance that leaves. If another one runs under this index by then, it stays. */
+  /** The instance to move. The move is skipped if another instance has taken over the index. */
   instanceGuid: instanceGuidSchema,
   from: cellIdSchema,
   to: cellIdSchema,
@@ -27,14 +27,13 @@ export const rebalanceSchema = z.object({
   v: z.literal(1),
   by: z.string(),
   at: z.number(),
-  /** How many moves there were at the beginning. */
+  /** The number of moves originally requested. */
   asked: z.number().int(),
-  /** The moves that have not ended. */
+  /** Unfinished moves. */
   moves: z.array(moveSchema),
 });
 export type Rebalance = Readonly<z.infer<typeof rebalanceSchema>>;
 
-/** A move as a plan has it. */
 export interface PlannedMove {
   readonly guid: ProcessGuid;
   readonly index: number;
@@ -43,9 +42,9 @@ export interface PlannedMove {
 }
 
 /**
- * The record for planned moves. Each move names the instance that runs now, so that none is moved twice.
+ * Builds the record for planned moves. Each move identifies the current instance, so that none is moved twice.
  *
- * @param instanceOf the instance guid of an index, if something runs
+ * @param instanceOf returns the guid of the instance running at an index, if any
  */
 export function requestRebalance(
   moves: readonly PlannedMove[],

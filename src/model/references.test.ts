@@ -15,7 +15,7 @@ test.each([
   expect(fillReferences(text, values)).toBe(filled);
 });
 
-test('whatever text stands around references arrives as it was', () => {
+test('preserves any literal text around references', () => {
   const part = fc.constantFrom('$', '$$', '{PW}', '{', 'PW', '}', '{X}', { ref: 'PW' }, { ref: 'E' });
   fc.assert(
     fc.property(fc.array(part), (parts) => {

@@ -1,13 +1,13 @@
 /**
- * Secrets inside text. A use of a secret with `ref: 'PW'` makes `${PW}` stand for its value in variables, the command, the
- * entrypoint and checks. Before `{PW}` two dollar signs mean one. All other text stays as it is.
+ * Secret interpolation. With `ref: 'PW'`, `${PW}` expands to the secret's value in variables, the command, the
+ * entrypoint and checks. Before `{PW}`, `$$` is an escaped dollar sign. All other text is unchanged.
  */
 
 export type TextPart = string | { readonly ref: string };
 
 const reference = /(\$+)\{([\w.-]+)\}|\$+/g;
 
-/** @param values by the names of references. A value is never searched for references. */
+/** @param values keyed by reference name. Values are not expanded recursively. */
 export function fillReferences(text: string, values: ReadonlyMap<string, string>): string {
   return text.replace(reference, (all, dollars: string = '', name: string = '') => {
     const value = values.get(name);
@@ -17,8 +17,8 @@ export function fillReferences(text: string, values: ReadonlyMap<string, string>
 }
 
 /**
- * The text of a definition for these parts.
- * @param names all references of that definition
+ * Joins the parts into a string for a definition, escaping literal text.
+ * @param names all reference names in that definition
  */
 export function withReferences(parts: readonly TextPart[], names: ReadonlySet<string>): string {
   const escaped = (plain: string): string =>

@@ -1,5 +1,5 @@
 /**
- * Why work has no place, for programs. The record also keeps the sentence of `refusalText`, for people and for older
+ * Machine-readable causes of scheduling failures. Records also store the `refusalText` message, for users and older
  * releases.
  */
 import { z } from 'zod';
@@ -8,18 +8,18 @@ import { cellIdSchema } from './ids.ts';
 const mountCodes = [
   /** Its volume `wanted` is on `cellId`. `said`: why that cell cannot take it. */
   'volume-home',
-  /** Nothing may mount its volume now. `said`: why. */
+  /** Its volume cannot be mounted right now. `said`: why. */
   'volume-held',
   'volume-unreadable',
   /** Its volumes have different homes. `said` names two. */
   'volumes-apart',
   /** The instance that it replaces may still write to its volume, on `cellId`. `said`: that cell is lost. */
   'volume-in-use',
-  /** No cell that it may use can take its new volumes. */
+  /** No eligible cell can store its new volumes. */
   'new-volume',
-  /** No cell that it may use allows these directories of the host. */
+  /** No eligible cell allows these bind mounts. */
   'host-folders',
-  /** All cells that it may use run a release without mounts. */
+  /** No eligible cell runs a release that supports mounts. */
   'mounts',
 ] as const;
 type MountCode = (typeof mountCodes)[number];
@@ -28,9 +28,9 @@ export const isOfMounts = (code: string): code is MountCode =>
 
 /** Each code, with the fields that come with it. */
 export const refusalCodes = [
-  /** No cell that it may use has room. `lacking`: what all of them have too little of. */
+  /** No eligible cell has capacity. `lacking`: the resources that all of them are short of. */
   'no-room',
-  /** Too many containers start already: in the cluster, or on every cell with room. */
+  /** Too many containers are already starting, either in the cluster or on every cell with capacity. */
   'start-limit',
   'cell-start-limit',
   /** Instances of lower priority are being stopped on `cellId` to make room. */
@@ -38,7 +38,7 @@ export const refusalCodes = [
   'no-cells',
   /** None of the `count` cells can be used. `said` names some of them and why. */
   'no-usable-cell',
-  /** No cell meets this placement rule, nor those that follow. `wanted`: what the rule asks for. */
+  /** For this and the next four codes, no cell satisfies the placement rule. `wanted`: what the rule requires. */
   'platform',
   'volume-drivers',
   'tags',
@@ -56,22 +56,25 @@ export const refusalCodes = [
   'not-with',
   /** Every cell runs something that must not share a cell with it. */
   'repelled',
-  /** Every cell runs `count` instances already, the most that is allowed. */
+  /** Every cell already runs the maximum of `count` instances. */
   'max-per-cell',
   'host-ports',
-  /** No cell allows these rights, has these devices, or has them free. `wanted` says which, in words. */
+  /** No cell allows these privileges, has these devices, or has them free. `wanted` describes them. */
   'rights',
   'devices',
   'devices-in-use',
   /** It has egress rules, and only a cell with service addresses can enforce them. */
   'service-addresses',
-  /** All cells that it may use run a release without sidecars. */
+  /** No eligible cell runs a release that supports sidecars. */
   'sidecars',
-  /** It has steps, and no cell that it may use has a static busybox and a release that runs them. */
+  /** It has steps, and no eligible cell has both a static busybox and a release that supports them. */
   'steps',
-  /** The cells that it may use run without root, and lack what it needs. */
+  /** All eligible cells are rootless and cannot meet its requirements. */
   'rootless',
-  /** The cluster comes back on new hosts. `wanted`: the LRP that must run first. Without it, hosts or images are missing. */
+  /**
+   * The cluster is being recovered onto new hosts. `wanted`: the LRP that must run first. If unset, hosts or images are
+   * missing.
+   */
   'recovery',
   'none',
 ] as const;
@@ -90,14 +93,14 @@ export const refusalCauseSchema = z.object({
 /** A cause that this release can write. */
 export type RefusalCause = Readonly<z.infer<typeof refusalCauseSchema>> & { readonly code: RefusalCode };
 
-/** Whether the work only waits for something that Skep holds back on purpose. */
+/** Whether Skep is deliberately delaying the workload. */
 export const isHeldBack = (cause: { readonly code: string } | undefined): boolean =>
   cause?.code === 'volume-held' || cause?.code === 'recovery';
 
 const startLimit = 'waiting to start instance: reached in-flight start limit';
 const noCell = 'found no compatible cell';
 
-/** The words are Diego's where it has some. Older releases read them back, so they must stay as they are. */
+/** Uses Diego's wording where it exists. Older releases parse these messages, so they must not change. */
 export function refusalText(cause: RefusalCause): string {
   const { code, lacking = [], wanted = [], cellId, count, said } = cause;
   if (isOfMounts(code)) return mountsText(code, cause);

@@ -1,9 +1,9 @@
-/** How the cluster reaches a registry. The password is a record of its own, which the vault has encrypted. */
+/** Registry connection settings. The password is encrypted by the vault and stored in a separate record. */
 import { z } from 'zod';
 import { isRegistry, registryHostOf } from './image-name.ts';
 import { imageProblem } from './image-reference.ts';
 
-/** Whether the names of images can begin with this text. */
+/** Whether the text is a valid registry prefix for image names. */
 function beginsNames(text: string): boolean {
   const [host = ''] = text.split('/');
   const port = Number(host.split(':')[1] ?? 443);
@@ -13,7 +13,7 @@ function beginsNames(text: string): boolean {
 
 const pathStepsMax = 8;
 
-/** A registry, or a path in it that has a login of its own: `ghcr.io/team`. */
+/** A registry, or a path within it that has its own credentials, such as `ghcr.io/team`. */
 export const registryPlaceSchema = z
   .string()
   .max(200)
@@ -22,7 +22,7 @@ export const registryPlaceSchema = z
     return registryHostOf(`${host}/a`) === host && path.length <= pathStepsMax && beginsNames(place);
   }, 'must be a registry or repository prefix, such as docker.io, registry.example.org:5000 or ghcr.io/team');
 
-/** The places whose login may count for a repository, the longest first. The last one is its registry. */
+/** Returns the prefixes whose credentials may apply to a repository, longest first. The last is the registry itself. */
 export function placesOf(repository: string): string[] {
   const steps = repository
     .toLowerCase()
@@ -46,15 +46,15 @@ export const registrySchema = z.object({
   v: z.literal(1),
   /** The registry, or a path in it. */
   host: z.string(),
-  /** Absent: the cluster has no login. */
+  /** Omitted if the cluster has no credentials. */
   username: z.string().optional(),
-  /** Certificates of CAs, as PEM. Cells trust them for this registry only. */
+  /** CA certificates in PEM format, trusted for this registry only. */
   ca: z.string().optional(),
-  /** `true`: cells talk to it without TLS. */
+  /** Connects without TLS. */
   plainHttp: z.boolean(),
-  /** Cells ask these first, in this order. */
+  /** Mirrors to try first, in order. */
   mirrors: z.array(z.string()),
-  /** When somebody changed it last, in ms since 1970. */
+  /** When it was last changed, in ms since 1970. */
   at: z.number(),
   by: z.string(),
 });
@@ -70,10 +70,10 @@ export const loginSchema = z.strictObject({
   password: z.string().min(1, 'must not be empty').max(16_384),
 });
 
-/** One place where a cell can ask for an image: its registry, or a mirror. */
+/** A source that a host can pull an image from: its registry or a mirror. */
 export const sourceSchema = z.object({
   host: z.string(),
-  /** Only for a mirror: what replaces the registry in the name of the image. */
+  /** For a mirror, the prefix that replaces the registry in the image name. */
   mirror: z.string().optional(),
   login: loginSchema.optional(),
   ca: z.string().optional(),

@@ -1,6 +1,6 @@
 /**
- * A rehearsal runs services under another name on copies of their volumes, judges them, and removes all that again.
- * The record holds all progress and names all that was made, so any leader can end it.
+ * A rehearsal runs services under another name on copies of their volumes, evaluates them, then cleans up. The record
+ * tracks all progress and created resources, so any leader can finish it.
  */
 
 import { z } from 'zod';
@@ -10,13 +10,13 @@ import { secretKindSchema, secretNameSchema } from './secret.ts';
 import { drawnIdSchema, volumeNameSchema } from './volume.ts';
 
 export const rehearsalLimits = {
-  /** Copies that exist at one time. */
+  /** Maximum concurrent rehearsal copies. */
   atOnce: 16,
   perApplication: 3,
-  /** Reports that stay of each application. */
+  /** Reports retained per application. */
   reports: 10,
   keepMaxMs: 7 * 86_400_000,
-  /** Services must stay healthy for so long after the last one has started. */
+  /** How long services must stay healthy after the last one starts. */
   steadyMs: 10_000,
 } as const;
 
@@ -24,7 +24,7 @@ export const dataSourceSchema = z.object({
   /** The real volume. */
   name: volumeNameSchema,
   id: drawnIdSchema,
-  /** The cell that gets the copy. */
+  /** The host that receives the copy. */
   cellId: cellIdSchema,
   /** `standby`: a clone of the standby copy. `primary`: a copy of a mirrored database, sent from its home. */
   how: z.enum(['snapshot', 'copy', 'backup', 'standby', 'primary']),
@@ -37,12 +37,12 @@ const copiedVolumeSchema = z.object({
   name: volumeNameSchema,
   /** Only a volume with this id is removed at the end. */
   id: drawnIdSchema,
-  /** Absent: it starts empty. */
+  /** If omitted, the volume starts empty. */
   from: dataSourceSchema.optional(),
-  /** The set that its cell is filling. */
+  /** The copy that its host is populating. */
   set: drawnIdSchema.optional(),
   isFilled: z.boolean().optional(),
-  /** For how long the real containers were paused. */
+  /** How long the live containers were paused. */
   pauseMs: z.number().optional(),
 });
 export type CopiedVolume = Readonly<z.infer<typeof copiedVolumeSchema>>;
@@ -50,29 +50,32 @@ export type CopiedVolume = Readonly<z.infer<typeof copiedVolumeSchema>>;
 const rehearsedServiceSchema = applyStepSchema
   .pick({ name: true, state: true, since: true, text: true })
   .extend({
-    /** The LRP of the copy, and the real one. */
+    /** The copy's service name. `of` is the original service. */
     guid: processGuidSchema,
     of: processGuidSchema,
     image: z.string(),
-    /** What counts as success. `running`: it names no health check, but its image may have one. */
+    /** The success criterion. `running` means that the service defines no health check, although its image may. */
     goal: z.enum(['completed', 'healthy', 'running']),
     tookMs: z.number().optional(),
-    /** The last lines of a service that has failed. Secrets are hidden. */
+    /** The last log lines of a failed service, with secrets redacted. */
     log: z.array(z.string()).optional(),
   });
 export type RehearsedService = Readonly<z.infer<typeof rehearsedServiceSchema>>;
 
 export const rehearsalSchema = z.object({
   v: z.literal(1),
-  /** The domain of the copy, such as `shop-rehearsal-k3x9f`. */
+  /** The copy's application name, such as `shop-rehearsal-k3x9f`. */
   name: domainNameSchema,
-  /** The LRPs of the copy have it too. */
+  /** Also set on the copy's services. */
   id: drawnIdSchema,
-  /** The domain of the real services. */
+  /** The original application. */
   application: domainNameSchema,
-  /** `up`: somebody asked. `drill`: it tries a backup. `failover`: it tries the standby copies. `restore`: it runs one until it is removed. `watch`, `follow`: an automatic update waits for it. */
+  /**
+   * `up`: requested by a user. `drill`: tests a backup. `failover`: tests the standby copies. `restore`: runs a
+   * restored copy until it is removed. `watch`, `follow`: gates an automatic update.
+   */
   purpose: z.enum(['up', 'drill', 'watch', 'follow', 'restore', 'failover']),
-  /** What it is about, such as a commit. A drill has the id of its volume here, and a restore that of its backup. */
+  /** What is being rehearsed: for example a commit, a drill's volume ID or a restore's backup ID. */
   key: z.string().max(512).optional(),
   by: z.string(),
   at: z.number(),
@@ -80,16 +83,16 @@ export const rehearsalSchema = z.object({
   phase: z.enum(['preparing', 'copying', 'starting', 'watching', 'kept', 'removing', 'over']),
   /** When the phase began. */
   since: z.number(),
-  /** For how long the copy stays after the result. */
+  /** How long to keep the copy after the result. */
   keepMs: z.number().optional(),
   pauseLimitMs: z.number(),
-  /** How many leaders have begun to copy. */
+  /** Number of leaders that have attempted the copy. */
   tries: z.number().int().optional(),
   volumes: z.array(copiedVolumeSchema),
-  /** New values have names of their own, so the real services never get them. */
+  /** New values are stored under separate names, so the live services never receive them. */
   secrets: z.array(z.object({ kind: secretKindSchema, name: secretNameSchema })),
   services: z.array(rehearsedServiceSchema),
-  /** Where the copy differs from the real thing. */
+  /** How the copy differs from the original. */
   notes: z.array(z.string()),
   result: z
     .object({ outcome: z.enum(['passed', 'failed', 'cancelled']), at: z.number(), text: z.string() })
@@ -101,7 +104,7 @@ export type RehearsalResult = NonNullable<Rehearsal['result']>;
 export const keptMsOf = ({ purpose, keepMs = 0 }: Rehearsal): number =>
   purpose === 'restore' ? Infinity : keepMs;
 
-/** The rehearsal with its result. The copy stays if somebody has asked for that, and its services were started. */
+/** Records the result. The copy is kept if that was requested and its services were started. */
 export function withResult(rehearsal: Rehearsal, result: RehearsalResult, mayKeep = true): Rehearsal {
   const hasStarted = rehearsal.phase === 'starting' || rehearsal.phase === 'watching';
   const isKept = mayKeep && hasStarted && keptMsOf(rehearsal) > 0;

@@ -1,19 +1,21 @@
-/** The ports of hosts that operators cannot publish. */
+/** Host ports that operators cannot publish. */
 import { defaultPorts } from './defaults.ts';
 import { defaultMeshPort } from './mesh.ts';
 import { frontPorts } from './route.ts';
 
-/** Skep gives these ports of hosts to containers by itself. */
+/** Host ports that Skep assigns to containers automatically. */
 export const chosenPorts = { from: 20_000, to: 32_767 } as const;
-/** Other hosts ask this TCP port whether the host is there. The rules answer with a reset. */
+/** Other hosts probe this TCP port to check that the host is up. Firewall rules respond with a reset. */
 export const alivePort = 7_454;
-/** The doctor tries these in place of all chosen ports: the last that the engine publishes, and the last exposed one. */
+/**
+ * The doctor probes these as samples of the assigned range: the last engine-published port and the last exposed port.
+ */
 export const triedPorts = [
   { port: 29_999, protocol: 'tcp' },
   { port: 32_767, protocol: 'tcp' },
   { port: 32_767, protocol: 'udp' },
 ] as const;
-/** Copies of volumes go straight to this port of a cell. */
+/** Volume copies are sent directly to this port on a cell. */
 export const copyPort = 7404;
 /** PostgreSQL mirrors connect to this port on the primary's host. */
 export const mirrorPort = 7405;
@@ -33,9 +35,9 @@ const ownPorts: ReadonlySet<number> = new Set([
 export const isChosen = (port: number): boolean => port >= chosenPorts.from && port <= chosenPorts.to;
 
 /**
- * Undefined: operators may use this port of the hosts.
+ * Returns why a host port is reserved, or undefined if it can be used.
  *
- * @param hostOnly only at 127.0.0.1. The ports that Skep chooses are at the address of the host, so they are not in the way
+ * @param hostOnly binds only 127.0.0.1, which cannot conflict with assigned ports on the host's address
  */
 export function whyReserved(port: number, hostOnly = false): string | undefined {
   if (isChosen(port) && !hostOnly)

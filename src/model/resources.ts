@@ -23,7 +23,7 @@ export function addResources(a: Resources, b: Resources): Resources {
   };
 }
 
-/** What a container takes from a cell that needs `overheadMb` of memory for each container. */
+/** Adds a cell's per-container memory overhead. */
 export function withOverhead(need: Resources, overheadMb: number): Resources {
   return overheadMb === 0 ? need : { ...need, memoryMb: need.memoryMb + overheadMb * need.containers };
 }
@@ -44,7 +44,10 @@ export interface Limited {
   readonly sidecars?: readonly Limited[] | undefined;
 }
 
-/** The memory that an instance or a task takes from its cell: for each container its limit, or else its reservation. */
+/**
+ * The memory that an instance or task reserves: the sum of each container's limit, or its reservation if it has no
+ * limit.
+ */
 export const reservedMb = ({ memoryMb, memoryReservationMb = 0, sidecars }: Limited): number =>
   (memoryMb || memoryReservationMb) + (sidecars?.reduce((sum, sidecar) => sum + reservedMb(sidecar), 0) ?? 0);
 

@@ -33,7 +33,7 @@ describe('the crash policy', () => {
     expect(crashBackoffMs(count, policy)).toBe(expected);
   });
 
-  it('begins to count again after the window of the policy', () => {
+  it("resets the crash count after the policy's window", () => {
     expect([9_000, 11_000].map((age) => nextCrashCount(2, true, 0, age, { windowMs: 10_000 }))).toEqual([
       3, 1,
     ]);
@@ -48,7 +48,7 @@ describe('the crash policy', () => {
     expect(nextCrashCount(count, wasRunning, 1_000, 1_000 + age)).toBe(expected);
   });
 
-  it('tells when a crashed instance is due, or that it never is', () => {
+  it('returns the next start time, or undefined once retries are exhausted', () => {
     expect(nextStartOf({ crashCount: 3, since: 500 })).toBe(30_500);
     expect(nextStartOf({ crashCount: 200, since: 500 })).toBeUndefined();
   });

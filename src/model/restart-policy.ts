@@ -1,4 +1,4 @@
-/** When a crashed instance is started again. The rules are Diego's, unless its LRP has a policy of its own. */
+/** Restart timing for crashed instances. Follows Diego's rules unless the LRP has its own policy. */
 import { defaults } from './defaults.ts';
 import type { RestartPolicy } from './definition.ts';
 import type { Millis } from './ids.ts';
@@ -30,7 +30,7 @@ export function keepsCrashing(
   return state === 'RUNNING' && crashCount >= 2 && now - since <= defaults.crashResetAfterMs;
 }
 
-/** How long an instance waits after its crash number `count`, in ms. Undefined: Skep gives up. */
+/** Returns the delay in ms after crash number `count`, or undefined if retries are exhausted. */
 export function crashBackoffMs(
   count: number,
   { delayMs, maxAttempts }: RestartPolicy = {},
@@ -50,7 +50,7 @@ interface Crashed {
   readonly pauseMs?: number | null | undefined;
 }
 
-/** When the instance of a `CRASHED` record starts again. Undefined: never by itself. */
+/** Returns when a `CRASHED` instance restarts, or undefined if it will not restart automatically. */
 export function nextStartOf({ crashCount, since, isFinal, pauseMs }: Crashed): Millis | undefined {
   if (isFinal === true || pauseMs === null) return undefined;
   const waitMs = pauseMs ?? crashBackoffMs(crashCount);

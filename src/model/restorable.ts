@@ -11,7 +11,10 @@ export const backupFaultSchema = z.object({
   /** The repository: a path in the cluster's target, or a volume's own target. */
   part: z.string(),
   text: z.string(),
-  /** The cluster backups whose data is missing from it. Absent: it is damaged, which affects every backup that uses it. */
+  /**
+   * Cluster backups whose data is missing from the repository. If omitted, it is damaged, which affects every backup
+   * that uses it.
+   */
   backups: z.array(z.string()).optional(),
 });
 export type BackupFault = Readonly<z.infer<typeof backupFaultSchema>>;
@@ -34,7 +37,7 @@ export const partsIn = ({ volumes, images }: Pick<Manifest, 'volumes' | 'images'
   ...volumes.map(partOfEntry),
 ];
 
-/** Older releases did not record `parts`, so all damage counts for their backups. */
+/** Older releases did not record `parts`, so any damage is assumed to affect their backups. */
 export const faultsAffecting = (
   faults: readonly BackupFault[] | undefined,
   { id, parts }: { readonly id: string; readonly parts?: readonly string[] | undefined },

@@ -1,36 +1,36 @@
 /**
- * A restored store is older than what the cells run. This file says what the restore notes, and how servers treat
- * containers that the restored state does not know.
+ * A restored store is older than what the cells are running. Defines the restore records, and how servers treat
+ * containers that are missing from the restored state.
  */
 import { z } from 'zod';
 import type { ActualLrp } from './actual-lrp.ts';
 import { cellIdSchema, instanceGuidSchema, type Millis, processGuidSchema, taskGuidSchema } from './ids.ts';
 
-/** Under `brain/restored`. `survivor`: restored from one server after the majority was lost. */
+/** Stored at `brain/restored`. `survivor` means restored from one server after quorum was lost. */
 export const restoredSchema = z.object({
   v: z.literal(1),
   from: z.enum(['backup', 'survivor']),
   /** When it was restored. Cells compare this before they compare revisions. */
   at: z.number(),
-  /** When the restored state was written. 0: unknown. */
+  /** When the restored state was written, or 0 if unknown. */
   asOf: z.number(),
   /** The revision of the state in the old store. */
   revision: z.number(),
   /** Until then, unknown containers keep running. */
   keepUntil: z.number(),
-  /** The certificates of users that the restored state knows. Absent: an earlier release has restored it. */
+  /** Serials of the user certificates in the restored state. Omitted if an older release performed the restore. */
   userSerials: z.array(z.string()).optional(),
 });
 export type Restored = Readonly<z.infer<typeof restoredSchema>>;
 
-/** The clocks of cells and servers may differ by so much. */
+/** Allowed clock skew between cells and servers. */
 const slackMs = 5 * 60_000;
 
 /**
- * Whether a container without a record may have started after the restored state was written. Then it keeps running:
- * stopping a container that somebody needs is worse than running one that nobody needs.
+ * Whether a container without a record may have started after the restored state was written. If so it keeps running,
+ * because stopping a needed container is worse than running an unneeded one.
  *
- * @param startedAt by the cell's clock. Undefined: an older cell does not say
+ * @param startedAt by the cell's clock. Not reported by older cells
  */
 function mayBeUnknown(restored: Restored | undefined, startedAt: number | undefined, now: number): boolean {
   if (restored === undefined || now >= restored.keepUntil) return false;
@@ -38,33 +38,32 @@ function mayBeUnknown(restored: Restored | undefined, startedAt: number | undefi
   return startedAt >= restored.asOf - slackMs && startedAt <= restored.at + slackMs;
 }
 
-/** Whether the restored state may lack what a cell did at this time, by its own clock. */
+/** Whether the restored state may be missing what a cell did at time `at`, by the cell's clock. */
 export function mayBeForgotten({ asOf, keepUntil }: Restored, at: number, now: number): boolean {
   return asOf === 0 ? now < keepUntil : at >= asOf - slackMs;
 }
 
-/** How long another instance must have run in its place. */
+/** How long a replacement must run before an unknown container is stopped. */
 export const replacedMs = 10 * 60_000;
 
-/** What the restored store says about the index of an unknown container. */
+/** The restored store's state for an unknown container's index. */
 interface IndexNow {
-  /** The instance that counts. */
+  /** The index's current instance. */
   readonly record: ActualLrp;
-  /** Since when its cell itself reports it. Undefined: only the backup says that it runs. */
+  /** When its cell began reporting it. Undefined if only the backup shows it as running. */
   readonly vouchedAt: Millis | undefined;
   readonly isCellPresent: boolean;
-  /** Its LRP runs one instance on every cell, for no data's sake. */
+  /** Whether its home is only due to running one instance per cell, and not to its data. */
   readonly isOnEveryCell?: boolean;
-  /** `definitionOf` the LRP. */
+  /** The result of `definitionOf` for the LRP. */
   readonly definition: string;
 }
 
 /**
- * Whether an unknown container is not needed any more, and may stop. It has the definition that its LRP still has, and
- * another instance has been ready in its place for ten minutes. A container with a `home` is kept, because its data may
- * be nowhere else.
+ * Whether an unknown container can be stopped: it runs the LRP's current definition, and a replacement has been ready
+ * for ten minutes. A container with a `home` is kept, because it may have the only copy of its data.
  *
- * @param definition that of the container. Undefined: it does not say, and is kept
+ * @param definition the container's definition. If undefined, the container is kept
  */
 export function isReplaced(definition: string | undefined, index: IndexNow, now: number): boolean {
   const { record, vouchedAt, isCellPresent, isOnEveryCell } = index;
@@ -79,9 +78,8 @@ export const keepUnknownMs = 24 * 60 * 60_000;
 /** How long the brain waits after a restore before it replaces instances on cells that have not connected. */
 export const rejoinGraceMs = 2 * 60_000;
 
-// A stray is a container that the restored state does not know, because it started after that state was written. When a
-// cell first reports what it runs, the server decides which containers are strays and writes them down. No container
-// becomes a stray later.
+// A stray is a container that started after the restored state was written, and so is missing from it. The server
+// records a cell's strays when the cell first reports its containers. No container becomes a stray later.
 
 export const straysSchema = z.object({
   v: z.literal(1),
@@ -93,7 +91,7 @@ export const straysSchema = z.object({
    * runs.
    */
   known: z.array(z.string()).optional(),
-  /** When it had first said all that. */
+  /** When the cell first reported all its containers. */
   saidAt: z.number().optional(),
   instances: z
     .array(
@@ -101,7 +99,7 @@ export const straysSchema = z.object({
         guid: processGuidSchema,
         index: z.number().int().min(0),
         instanceGuid: instanceGuidSchema,
-        /** The cell was told to stop it, but it still runs. */
+        /** Whether a stop was requested but it is still running. */
         isEnding: z.boolean().optional(),
       }),
     )
@@ -110,7 +108,7 @@ export const straysSchema = z.object({
 });
 export type Strays = Readonly<z.infer<typeof straysSchema>>;
 
-/** An LRP that was removed after the restore. Its strays stop too, also those that are found later. */
+/** An LRP removed after the restore. Its strays are stopped too, including any found later. */
 export const strayEndSchema = z.object({ v: z.literal(1), guid: processGuidSchema, at: z.number() });
 export type StrayEnd = Readonly<z.infer<typeof strayEndSchema>>;
 

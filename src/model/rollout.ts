@@ -1,6 +1,6 @@
 /**
- * A rollout replaces the instances of one LRP, a few at a time. The brain carries it out. This record holds everything
- * that the next leader must know, so the rollout survives every server and every terminal.
+ * A rollout replaces an LRP's instances a few at a time. The brain runs it and stores all progress in this record, so
+ * it survives leader changes and client disconnects.
  */
 
 import { z } from 'zod';
@@ -11,10 +11,10 @@ import { portAliasSchema } from './port-alias.ts';
 import { preparationSchema } from './preparation.ts';
 
 export const rolloutAtOnceMax = 50;
-/** One record must stay well below the size that the store accepts in one write. */
+/** Keeps the record well below the store's write size limit. */
 export const rolloutIndexesMax = 1_000;
 
-/** Servers say that they know this kind of record. An older leader would undo each replacement. */
+/** The capability that servers advertise for rollouts. An older leader would undo each replacement. */
 export const rolloutRecords = 'rollout';
 
 const indexSchema = z.number().int().min(0);
@@ -22,17 +22,17 @@ const indexSchema = z.number().int().min(0);
 export const rolloutProblemSchema = z.object({
   /** One of `RolloutProblemCode`, or a code of a later release. */
   code: z.string(),
-  /** The instance that is the reason. */
+  /** The instance that caused the problem. */
   index: indexSchema.optional(),
-  /** The same for people. */
+  /** Human-readable description. */
   text: z.string(),
 });
 export type RolloutProblem = Readonly<z.infer<typeof rolloutProblemSchema>>;
 
 /**
- * Why a rollout ends, returns or pauses before everything is replaced. `aborted`: an operator rolled back. `before`: the
- * command that runs first has failed. `canary`: the first instances are new, and an operator decides.
- * `unprepared`: a cell cannot get what the replacement needs, so the old instance has not stopped.
+ * Why a rollout ends, rolls back or pauses early. `aborted`: an operator rolled back. `before`: the pre-update command
+ * failed. `canary`: the first instances are updated and await an operator's decision. `unprepared`: a cell cannot fetch
+ * what the replacement needs, so the old instance was not stopped.
  */
 export type RolloutProblemCode =
   | 'crashed'
@@ -47,60 +47,57 @@ export type RolloutProblemCode =
   | 'before'
   | 'canary';
 
-/** What is absent stays as it was on the way to the new definition. */
+/** Rollback pacing. Omitted fields use the update's values. */
 export const backPaceSchema = z.strictObject({
   atOnce: z.number().int().min(1).max(rolloutAtOnceMax).optional(),
   steadyMs: z.number().int().min(0).max(3_600_000).optional(),
   noOverlap: z.boolean().optional(),
-  /** Absent: the rollback ends when the last instance is replaced. */
+  /** If omitted, the rollback ends when the last instance is replaced. */
   watchMs: z.number().int().min(0).max(86_400_000).optional(),
 });
 
-/** What an update or a rollback changes, and how carefully. */
+/** The definitions and safety settings of an update or rollback. */
 export const changeSchema = z.object({
-  /** The definition that is known to work. The LRP returns to it when the new one fails. */
+  /** The known good definition, which the service rolls back to if the new one fails. */
   from: definitionNumberSchema,
   to: definitionNumberSchema,
   /** Time a new instance must stay healthy before the next is replaced, in ms. */
   steadyMs: z.number().int().min(0),
-  /** For so long all new instances are watched after the last replacement, in ms. */
+  /** Monitoring period after the last replacement, in ms. */
   watchMs: z.number().int().min(0),
-  /** An old instance may stop first even when the LRP has only one. */
+  /** Lets an old instance stop first even if it is the service's only one. */
   stopFirst: z.boolean(),
   /** Each old instance stops before its replacement starts. */
   noOverlap: z.boolean().optional(),
-  /** Cells that do not have the new image, when no registry gave it. There no old instance stops first. */
+  /** Hosts missing a new image that did not come from a registry. Old instances never stop first on them. */
   withoutImage: z.array(cellIdSchema).optional(),
   /** TCP ports on which a new instance without a health check must accept connections. */
   awaitedPorts: z.array(z.number().int()).optional(),
   /** Redirects traffic between the old and new container ports during the update. */
   portAliases: z.array(portAliasSchema).optional(),
-  /** So many instances are replaced first. Then the update waits for an operator. Absent: it does not wait. */
+  /** Number of instances to replace before waiting for an operator. If omitted, the update does not wait. */
   canary: z.number().int().min(1).optional(),
   /** The task that runs once with the new image before any instance is replaced. */
   before: z
     .object({ task: taskGuidSchema, args: z.array(z.string()), isDone: z.boolean().optional() })
     .optional(),
-  /** Nothing new is replaced until an operator says so. `by` is absent when the brain paused it. */
+  /** Set while paused, until an operator resumes it. `by` is omitted for automatic pauses. */
   pause: z
     .object({ at: z.number(), by: z.string().optional(), problem: rolloutProblemSchema.optional() })
     .optional(),
-  /** When the last instance became new. */
+  /** When the last instance was replaced. */
   replacedAt: z.number().optional(),
-  /**
-   * It rises when the LRP returns, and when an operator lets it continue after a problem. Crashes from before do not count
-   * any more.
-   */
+  /** Incremented on rollback, and when an operator resumes after a problem. Crashes from earlier rounds are ignored. */
   round: z.number().int().optional(),
-  /** How fast the LRP returns to `from`. */
+  /** Pacing for a rollback to `from`. */
   backPace: backPaceSchema.optional(),
-  /** Set when the LRP returns to `from`. */
+  /** Set when the service rolls back to `from`. */
   back: z.object({ at: z.number(), by: z.string().optional(), problem: rolloutProblemSchema }).optional(),
 });
 export type RolloutChange = Readonly<z.infer<typeof changeSchema>>;
 
 const countsShape = {
-  /** Instances that are new. */
+  /** Number of instances replaced. */
   done: z.number().int(),
   /** Instances that had no container, so there was nothing to replace. */
   skipped: z.number().int(),
@@ -112,8 +109,8 @@ export const rolloutSchema = z.object({
   v: z.literal(1),
   guid: processGuidSchema,
   /**
-   * Drawn at random. Every instance that is claimed while the rollout is in progress gets it. So nobody compares the clocks of
-   * two servers to find out which instances are old.
+   * Random ID, copied to every instance scheduled during the rollout. This identifies old instances without comparing
+   * server clocks.
    */
   id: z.string().min(1),
   kind: z.enum(['restart', 'update', 'rollback']),
@@ -121,42 +118,44 @@ export const rolloutSchema = z.object({
   at: z.number(),
   /** How many instances may be replaced at one time. */
   atOnce: z.number().int().min(1).max(rolloutAtOnceMax),
-  /** What an update or a rollback changes. A restart has none: it replaces every instance by one that is the same. */
+  /** What an update or rollback changes. Omitted for a restart, which keeps the definition. */
   change: changeSchema.optional(),
-  /** Absent: all instances, with those that are added meanwhile. */
+  /** Defaults to all instances, including any added during the rollout. */
   indexes: z.array(indexSchema).max(rolloutIndexesMax).optional(),
   /** Timeout for each replacement to become ready, in ms. */
   timeoutMs: z.number().int().min(1),
-  /** It begins when this rollout of another LRP has ended well. */
+  /** Waits for this rollout of another service to succeed first. */
   after: z.object({ guid: processGuidSchema, id: z.string() }).optional(),
   /** The instances that are being replaced, and since when. */
   turns: z.array(
     z.object({
       index: indexSchema,
       since: z.number(),
-      /** It had no place when its turn began. So it may have none with the new definition either. */
+      /**
+       * The instance was already unschedulable when its replacement began, so it may remain so with the new definition.
+       */
       hadNone: z.boolean().optional(),
-      /** The old instance must stop first. Before that, this cell gets what the replacement needs. */
+      /** The host that prepares the replacement, if the old instance must stop first. */
       preparation: preparationSchema.optional(),
     }),
   ),
-  /** Since when no replacement has found a place, although nothing else is stopping. */
+  /** When replacements became unschedulable with no other instance stopping. */
   crowdedSince: z.number().optional(),
-  /** There is no room for an old instance and its replacement, so the old one stops first. */
+  /** Set if there is no capacity for both an old instance and its replacement, so the old one stops first. */
   stopsFirst: z.boolean().optional(),
-  /** Set when it has ended. The record is kept for a while, so that everybody can see how it ended. */
+  /** Set when the rollout ends. The record is retained for a while so that the result stays visible. */
   ended: z.object({ at: z.number(), ...countsShape, problem: rolloutProblemSchema.optional() }).optional(),
 });
 export type Rollout = Readonly<z.infer<typeof rolloutSchema>>;
 
-/** The definition that the instances are to have. Undefined for a restart. */
+/** Returns the target definition, or undefined for a restart. */
 export function targetOf({ change }: Rollout): number | undefined {
   return change?.back === undefined ? change?.to : change.from;
 }
 
 /**
- * Whether the instance must be replaced. A restart replaces those that began before it, but nothing without a container.
- * An update replaces those with another definition.
+ * Whether the instance must be replaced. A restart replaces older instances, except those without a container. An
+ * update replaces those with a different definition.
  */
 export function isOutdated(rollout: Rollout, lrp: ActualLrp): boolean {
   const target = targetOf(rollout);
@@ -164,7 +163,7 @@ export function isOutdated(rollout: Rollout, lrp: ActualLrp): boolean {
   return lrp.state !== 'UNCLAIMED' && lrp.rollout !== rollout.id;
 }
 
-/** What is in progress, in one word for programs. */
+/** A rollout's machine-readable phase. */
 export type RolloutPhase =
   | 'preparing'
   | 'replacing'
@@ -182,18 +181,18 @@ export function phaseOf({ ended, change }: Rollout): RolloutPhase {
   return change?.replacedAt === undefined ? 'replacing' : 'watching';
 }
 
-/** When the watch of an update ends. Undefined: more than the watch is left of it, or nothing. */
+/** Returns when an update's monitoring period ends, or undefined if it is not in that phase. */
 export function watchEndOf(rollout: Rollout | undefined): number | undefined {
   if (rollout?.change?.replacedAt === undefined || rollout.turns.length > 0) return undefined;
   return phaseOf(rollout) === 'watching' ? rollout.change.replacedAt + rollout.change.watchMs : undefined;
 }
 
-/** What an instance gets as its `rollout` when it is claimed while this one is in progress. */
+/** The `rollout` value for instances claimed during this rollout. */
 export function markOf({ id, change }: Rollout): string {
   return change?.round === undefined ? id : `${id}/${change.round}`;
 }
 
-/** Whether an instance that the rollout started has crashed since. Its crash count began with the mark. */
+/** Whether an instance started by this rollout has crashed. Its crash count was reset when it was marked. */
 export function isBroken(rollout: Rollout, lrp: ActualLrp): boolean {
   return lrp.rollout === markOf(rollout) && !isOutdated(rollout, lrp) && lrp.crashCount > 0;
 }
@@ -201,13 +200,16 @@ export function isBroken(rollout: Rollout, lrp: ActualLrp): boolean {
 export const hasTurn = ({ turns }: Rollout, index: number): boolean =>
   turns.some((turn) => turn.index === index);
 
-/** The cells that still prepare for a replacement. */
+/** Returns the cells that are still preparing a replacement. */
 export const openPreparations = ({ turns }: Rollout): CellId[] =>
   turns.flatMap(({ preparation }) =>
     preparation === undefined || preparation.isDone ? [] : preparation.cellId,
   );
 
-/** The time of these turns begins again, because a long download says nothing about the new definition. */
+/**
+ * Records a cell's preparation result and restarts the timeout, because a slow download is not the new definition's
+ * fault.
+ */
 export function withPrepared(
   rollout: Rollout,
   cellId: CellId,
@@ -222,7 +224,7 @@ export function withPrepared(
   return { ...rollout, turns };
 }
 
-/** Ends it. What has been replaced stays so, and the rest stays as it is. */
+/** Ends the rollout and leaves all instances as they are. */
 export function endRollout(
   rollout: Rollout,
   counts: RolloutCounts,

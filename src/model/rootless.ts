@@ -3,17 +3,17 @@ import type { CellPresence } from './cell.ts';
 import { usesOf } from './secret-use.ts';
 import type { Task } from './task.ts';
 
-/** The controllers of the kernel that set limits. */
+/** The cgroup controllers that enforce limits. */
 export const controllers = ['memory', 'cpu', 'pids'] as const;
 export type Controller = (typeof controllers)[number];
 
 export type Rootless = NonNullable<CellPresence['rootless']>;
 
-/** Such a cell requires this tag, which is too long to ask for. So a leader of an older release gives it no work. */
+/** Rootless cells require this tag, which is too long to request, so an older leader schedules nothing on them. */
 export const rootlessTag =
   'none: this cell runs without root, and an older release does not know what it cannot do, so it gets no work until all servers are upgraded';
 
-/** The tags that its operator requires. An older server drops `rootless`, and then the cell stays closed. */
+/** Returns the tags that the operator requires. If an older server drops `rootless`, the cell stays unschedulable. */
 export const requiredTagsOf = (cell: {
   readonly requiredTags: readonly string[];
   readonly rootless?: Rootless | undefined;
@@ -34,7 +34,7 @@ export type RootNeed = keyof typeof needs;
 
 export const lrpNeeds: readonly RootNeed[] = ['lrp'];
 
-/** What the task asks for that a cell without root may lack. */
+/** Returns the task's requirements that a rootless cell may not meet. */
 export function rootNeedsOf(task: Task): readonly RootNeed[] {
   const asks: Readonly<Record<RootNeed, boolean>> = {
     lrp: false,
@@ -51,7 +51,7 @@ export function rootNeedsOf(task: Task): readonly RootNeed[] {
 
 const allNeeds = Object.keys(needs) as RootNeed[];
 
-/** Which of these the cell lacks. */
+/** Returns the requirements that this cell cannot meet. */
 export const lackedBy = ({ unlimited }: Rootless, asked: readonly RootNeed[] = allNeeds): RootNeed[] =>
   asked.filter((need) => unlimited.includes(need) || !(controllers as readonly string[]).includes(need));
 
@@ -61,7 +61,7 @@ export const needsText = (lacked: readonly RootNeed[]): string =>
 export const withoutText = (lacked: readonly RootNeed[]): string =>
   lacked.map((need) => needs[need].without).join(', and ');
 
-/** For a table of cells. */
+/** Summarizes a rootless cell's limitations for the host table. */
 export function rootlessText({ unlimited }: Rootless): string {
   const limits = unlimited.length === 0 ? '' : `, no ${unlimited.join(', ')} limits`;
   return `rootless: tasks only, no volumes or service networking${limits}`;

@@ -9,16 +9,16 @@ import { rejoinGraceMs } from './restored.ts';
 
 const memberSchema = z.object({
   zone: z.string(),
-  /** Its placement tags, to know what a lost cell had. Absent: none, or an older release wrote the record. */
+  /** Its placement tags, retained in case the cell is lost. Omitted if there are none, and by older releases. */
   tags: z.array(z.string()).optional(),
-  /** When the brain first saw that the cell was lost. Absent while it is there. */
+  /** When the brain first saw that the cell was lost. Omitted while it is online. */
   lostAt: z.number().optional(),
   /**
-   * When it came back during a storm. It counts as part of the storm for a few seconds more, so that the other cells
-   * can return too.
+   * When it reconnected during a storm. It stays part of the storm for a few more seconds, so that other cells can
+   * reconnect too.
    */
   backAt: z.number().optional(),
-  /** Since when the brain waits for it after a restore. 0: no brain has looked yet. */
+  /** When the brain started waiting for it after a restore, or 0 if no brain has checked yet. */
   awaitedSince: z.number().optional(),
   /**
    * It is no longer part of a storm: it was lost alone, an operator confirmed the loss, or it was drained first. It is
@@ -31,7 +31,7 @@ export const rosterSchema = z.object({ v: z.literal(1), cells: z.record(cellIdSc
 export type Roster = Readonly<z.infer<typeof rosterSchema>>;
 export type RosterMember = Readonly<z.infer<typeof memberSchema>>;
 
-/** A cell that is away, and since when. */
+/** An offline cell, and when it was lost. */
 export interface LostCell {
   readonly cellId: CellId;
   readonly zone: string;
@@ -40,11 +40,14 @@ export interface LostCell {
   readonly isUnheard?: boolean;
 }
 
-/** Whether the brain still waits for the cell after a restore, and so replaces nothing of it. */
+/** Whether the brain is still waiting for the cell after a restore, and so does not replace its instances. */
 export const isAwaited = ({ awaitedSince, backAt, settled }: RosterMember): boolean =>
   awaitedSince !== undefined && backAt === undefined && settled !== true;
 
-/** Whether it still has time to connect to the restored store. Until then nobody is asked to give it up. */
+/**
+ * Whether the cell is still within its grace period after a restore. Until that ends, operators are not prompted to
+ * give it up.
+ */
 export const hasTimeToReturn = ({ awaitedSince }: RosterMember, now: Millis): boolean =>
   awaitedSince !== undefined && (awaitedSince === 0 || now - awaitedSince <= rejoinGraceMs);
 
@@ -74,9 +77,9 @@ interface Loss {
 }
 
 /**
- * The storms of today, by zone. In a storm, more than half of a zone's cells, and at least three, are lost within a
- * minute and still away. A cell that came back a moment ago counts for this, but is not among `lost`. Cells of earlier
- * losses do not count, nor do cells that no brain has looked for since a restore.
+ * Returns the current storms by zone. In a storm, more than half of a zone's cells, and at least three, were lost
+ * within a minute and are still offline. A cell that just reconnected counts toward this but is not in `lost`. Earlier
+ * losses are ignored, as are cells that no brain has checked since a restore.
  */
 export function stormsOf(roster: Roster | undefined): Storm[] {
   const zones = new Map<string, { present: number; losses: Loss[] }>();

@@ -1,14 +1,20 @@
-/** The certificates that edge hosts show to clients. Chain and key are a record of their own, which the vault has encrypted. */
+/**
+ * The certificates that edge hosts present to clients. The chain and key are encrypted by the vault and stored in a
+ * separate record.
+ */
 
 import { z } from 'zod';
 import { ipAddress } from './ip.ts';
 import { routeHostSchema } from './route.ts';
 
 const heldSchema = z.object({
-  /** `own`: an operator brought it. `imported`: the same, but Skep gets the next one. `internal`: Skep's CA. Otherwise the URL of an ACME directory. */
+  /**
+   * `own`: supplied by an operator. `imported`: supplied by an operator, but renewed by Skep. `internal`: issued by
+   * Skep's CA. Otherwise an ACME directory URL.
+   */
   source: z.string(),
   hosts: z.array(z.string()),
-  /** SHA-256 of the whole chain. Self-made certificates often share a serial number. */
+  /** SHA-256 of the whole chain, because self-signed certificates often share a serial number. */
   fingerprint: z.string(),
   issuer: z.string(),
   notBefore: z.number(),
@@ -17,13 +23,13 @@ const heldSchema = z.object({
 export type HeldCertificate = Readonly<z.infer<typeof heldSchema>>;
 
 const attemptSchema = z.object({
-  /** `changedAt` of the settings. New settings end the wait. */
+  /** The settings' `changedAt`. Changing the settings cancels the backoff. */
   settingsAt: z.number(),
   failures: z.number().int(),
   /** The orders that the CA may count against this name. */
   orders: z.number().int(),
   retryAt: z.number(),
-  /** Why the last try failed. */
+  /** Why the last attempt failed. */
   reason: z.string().optional(),
 });
 export type Attempt = Readonly<z.infer<typeof attemptSchema>>;
@@ -34,11 +40,11 @@ export const routeCertificateSchema = z.object({
   held: heldSchema.optional(),
   /** Present until Skep has the next certificate. */
   attempt: attemptSchema.optional(),
-  /** `true`: an operator wants a new one before its time. */
+  /** Whether an operator has requested early renewal. */
   renew: z.boolean().optional(),
-  /** `true`: the leader cannot decrypt its key, as after a restore without the passphrase. */
+  /** Whether the leader cannot decrypt the key, for example after a restore without the passphrase. */
   isKeyLost: z.boolean().optional(),
-  /** When the event log last got a warning that it expires. */
+  /** When the last expiry warning was logged. */
   warnedAt: z.number().optional(),
 });
 export type RouteCertificate = Readonly<z.infer<typeof routeCertificateSchema>>;
@@ -55,25 +61,25 @@ export const httpsSettingsSchema = z.object({
   acmeFor: z.array(z.string()).default([]),
   internalFor: z.array(z.string()).default([]),
   natAddresses: z.array(z.string()).default([]),
-  /** The DNS provider of lego that proves wildcards. Its variables are a record of their own, which the vault has encrypted. */
+  /** The lego DNS provider for wildcard challenges. Its variables are encrypted and stored separately. */
   dnsProvider: z.string().optional(),
-  /** Of the key of the ACME account. */
+  /** Thumbprint of the ACME account key. */
   thumbprint: z.string().optional(),
   /** The certificate of the CA for internal names, as PEM. */
   root: z.string().optional(),
-  /** Each root has another name, so the issuer of a certificate tells whether its root was replaced. */
+  /** Unique per root, so a certificate's issuer shows whether its root has been replaced. */
   rootName: z.string().optional(),
 });
 export type HttpsSettings = Readonly<z.infer<typeof httpsSettingsSchema>>;
 export const defaultHttpsSettings: HttpsSettings = httpsSettingsSchema.parse({ v: 1 });
 
-/** An edge host asks for chain and key, by the host of a route. */
+/** An edge host's request for the chain and key of a route's hostname. */
 export const certificateRequest = {
   params: z.object({ name: routeHostSchema }),
   result: z.object({ pem: z.string() }),
 };
 
-/** No public CA signs names below these. */
+/** Public CAs do not issue certificates under these domains. */
 const reservedDomains = [
   'internal',
   'local',
@@ -91,7 +97,7 @@ const reservedDomains = [
   'example.org',
 ];
 
-/** Who is to sign for a host: `internal`, or the URL of the directory. The longest domain decides. */
+/** Returns the issuer for a hostname: `internal` or the ACME directory URL. The longest matching domain wins. */
 export function sourceFor(host: string, { directory, acmeFor, internalFor }: HttpsSettings): string {
   const longest = (domains: readonly string[]): number =>
     Math.max(0, ...domains.filter((domain) => `.${host}`.endsWith(`.${domain}`)).map(({ length }) => length));
@@ -109,6 +115,6 @@ export const dayMs = 86_400_000;
 export const renewsAt = ({ notBefore, notAfter }: HeldCertificate): number =>
   Math.round(notAfter - (notAfter - notBefore) / 3);
 
-/** Later than `renewsAt`, so a short failure of the CA wakes nobody. */
+/** Later than `renewsAt`, so that a brief CA outage triggers no warning. */
 export const warnsAt = ({ notBefore, notAfter }: HeldCertificate): number =>
   notAfter - Math.min(21 * dayMs, (notAfter - notBefore) / 4);

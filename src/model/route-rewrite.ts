@@ -1,20 +1,20 @@
-/** How a route changes the path of a request. Only HAProxy runs the expression. */
+/** Path rewrite rules for routes. Only HAProxy executes the regular expressions. */
 import { z } from 'zod';
 
 const escaped = String.raw`\\[dDwWsS!-/:-@[-\x60{-~]`;
 const set = String.raw`\[(?!\^\])\^?(?:${escaped}|[^[\]\\])+\]`;
 const repeat = String.raw`(?:[*+?]|\{\d{1,3}(?:,\d{0,3})?\})\??`;
-/** What PCRE, Go and JavaScript read alike. No part of it can raise the limit that the edge sets for a match. */
+/** The syntax common to PCRE, Go and JavaScript. None of it can raise the edge's match limit. */
 const piece = new RegExp(
   String.raw`\(\?:|\((?![?*])|\\[bB]|[|^$]|(?:${escaped}|${set}|[^[({*+?\\])(?:${repeat})?`,
   'gy',
 );
 
-/** HAProxy has nine, and the edge needs two. */
+/** HAProxy supports nine capture groups, and the edge uses two. */
 const mostGroups = 7;
 export const ignoresCase = '(?i)';
 
-/** The number of groups of the expression, or what is wrong with it. */
+/** Returns the number of capture groups, or an error message. */
 export function groupsOf(expression: string): number | string {
   const text = expression.startsWith(ignoresCase) ? expression.slice(ignoresCase.length) : expression;
   const pieces: string[] = text.match(piece) ?? [];
@@ -34,7 +34,7 @@ export function groupsOf(expression: string): number | string {
     : groups;
 }
 
-/** Edge hosts see a path as it was sent. */
+/** Adds a percent-encoding hint, because edge hosts match the undecoded path. */
 function withEscape(message: string, text: unknown): string {
   const [sign] = /[^!-~]/u.exec(String(text)) ?? [];
   return sign === undefined || /\p{C}/u.test(sign)
@@ -44,14 +44,14 @@ function withEscape(message: string, text: unknown): string {
 
 export const rewriteSchema = z
   .strictObject({
-    /** A regular expression. It sees the path as it was sent, without the query. */
+    /** A regular expression, matched against the undecoded path without the query string. */
     from: z
       .string()
       .max(256)
       .regex(/^[!-~]+$/, {
         error: ({ input }) => withEscape('may only contain printable ASCII without spaces', input),
       }),
-    /** Replaces the first part of the path that matches. `$1` to `$7` stand for the groups. */
+    /** Replaces the first match. `$1` to `$7` refer to capture groups. */
     to: z
       .string()
       .max(256)

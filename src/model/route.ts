@@ -1,4 +1,4 @@
-/** A route sends clients from a host name or a port of the edge hosts to the instances of LRPs. */
+/** A route forwards traffic from a hostname or port on the edge hosts to LRP instances. */
 
 import { z } from 'zod';
 import { cellIdSchema, processGuidSchema } from './ids.ts';
@@ -7,20 +7,20 @@ import { rewriteSchema } from './route-rewrite.ts';
 
 const port = z.number().int().min(1).max(65_535);
 
-/** In small letters and ASCII, without a dot at the end. `*.example.com` stands for one more label. */
+/** Lowercase ASCII, without a trailing dot. The `*` in `*.example.com` matches one label. */
 export const routeHostSchema = z
   .string()
   .max(253)
   .regex(/^(\*\.)?([a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}$/, 'must be a hostname, such as shop.example.com');
 
-/** The host of an HTTP route for all names that have no route of their own. It has no certificate. */
+/** The catch-all host, which matches hostnames that have no HTTP route. It has no certificate. */
 export const anyHost = '*';
 
 export const routeTargetSchema = z.object({
   guid: processGuidSchema,
   /** Container port. */
   port,
-  /** Its share of the requests among the targets. 0: none. */
+  /** Relative share of requests. Use 0 to send none. */
   weight: z.number().int().min(0).max(256).default(100),
 });
 
@@ -30,7 +30,7 @@ const headersSchema = z
   .array(
     z.object({
       name: headerName,
-      /** Empty: the header is removed. */
+      /** An empty value removes the header. */
       value: z
         .string()
         .max(4_096)
@@ -45,13 +45,13 @@ export const forwardAuthSchema = z.strictObject({
   guid: processGuidSchema,
   /** Container port. */
   port,
-  /** What the edge asks for, with a query if the service needs one. */
+  /** Path of the auth request, with an optional query string. */
   path: z
     .string()
     .max(1_024)
     .regex(/^\/[!"$-~]*$/, 'must be a path, such as /api/authz/forward-auth')
     .default('/'),
-  /** The instance gets these headers from the answer of the login service, and never from the client. */
+  /** Headers to copy from the auth response to the request. Client-supplied values are never forwarded. */
   headers: z
     .array(headerName.refine((name) => !framing.test(name), 'is a header that forward auth cannot set'))
     .max(32)
@@ -60,13 +60,13 @@ export const forwardAuthSchema = z.strictObject({
 export type ForwardAuth = Readonly<z.infer<typeof forwardAuthSchema>>;
 
 export const routeShape = {
-  /** `tcp` passes the bytes on as they are: by `listen`, and with a `host` by the server name of TLS. */
+  /** `tcp` forwards raw bytes, matching on `listen` and, if `host` is set, on TLS SNI. */
   protocol: z.enum(['http', 'tcp']).default('http'),
-  /** Only a TCP route may have none. */
+  /** Required except for TCP routes. */
   host: z.literal(anyHost).or(routeHostSchema).optional(),
   /**
-   * Whole segments at the start of the path, such as `/api`. `/api*` also takes `/apis`, and `/api$` only `/api` itself.
-   * The longest one wins. Empty: all paths.
+   * Path prefix, matched by whole segments, such as `/api`. `/api*` also matches `/apis`, and `/api$` only matches
+   * `/api`. The longest match wins. Empty matches all paths.
    */
   path: z
     .string()
@@ -78,9 +78,9 @@ export const routeShape = {
   targets: z.array(routeTargetSchema).min(1).max(16),
   /** `redirect` redirects HTTP to HTTPS once a certificate is available. `off` disables HTTPS. */
   https: z.enum(['redirect', 'both', 'off']).default('redirect'),
-  /** `true`: the edge hosts answer TLS for the host of a TCP route, and the instances get plain bytes. */
+  /** Terminates TLS for a TCP route at the edge, so instances receive plaintext. */
   endsTls: z.boolean().optional(),
-  /** Clients are sent to this address, and no instance gets the request. `keepPath` adds their path and query to it. */
+  /** Redirects clients to this URL instead of proxying. `keepPath` appends the request's path and query. */
   redirect: z
     .strictObject({
       to: z
@@ -127,19 +127,19 @@ export const routeShape = {
   trustedProxies: z.array(ipRangeSchema).min(1).max(256).optional(),
   /** Path rewrite rules, applied in order after `stripPath`. */
   rewrite: z.array(rewriteSchema).min(1).max(8).optional(),
-  /** The edge asks this login service about each request. Only an answer 2xx lets the request in. */
+  /** Checks each request with this authentication service, and only allows it after a 2xx response. */
   forwardAuth: forwardAuthSchema.optional(),
 };
 export const routeSpecSchema = z.object(routeShape);
 export type RouteSpec = Readonly<z.infer<typeof routeSpecSchema>>;
 
-/** Release 0.1.0 does not know these, and would serve the route without them. */
+/** Release 0.1.0 does not support these fields, and would serve the route without them. */
 export const laterRouteFields = ['http2', 'trustedProxies', 'rewrite', 'forwardAuth'] as const;
 
 export const hasLaterFields = (route: RouteSpec): boolean =>
   laterRouteFields.some((field) => route[field] !== undefined);
 
-/** Whether the route keeps some clients out. */
+/** Whether the route restricts access. */
 export const isGuarded = ({
   users,
   allowFrom,
@@ -147,14 +147,14 @@ export const isGuarded = ({
 }: { readonly [Name in 'users' | 'allowFrom' | 'forwardAuth']?: unknown }): boolean =>
   (users ?? allowFrom ?? forwardAuth) !== undefined;
 
-/** In the route of an application, this port stands for the only one that the image names. */
+/** In an application's route, a placeholder for the image's only exposed port. */
 export const imagePort = 0;
 
 export const applicationRouteSchema = routeSpecSchema.extend({
   targets: z
     .array(
       routeTargetSchema.extend({
-        /** Port of the container. 0: the only one that its image names. */
+        /** Container port, or 0 for the image's only exposed port. */
         port: z.number().int().min(imagePort).max(65_535),
       }),
     )
@@ -170,21 +170,21 @@ export const routeName = ({
 }: Pick<RouteSpec, 'host' | 'path' | 'listen'>): string =>
   listen === undefined ? `${host}${path}` : `${host}:${listen}`;
 
-/** The path without the sign that says how it matches. */
+/** Strips the trailing `*` or `$` match modifier. */
 export const barePath = (path: string): string => path.replace(/[*$]$/, '');
 
-/** A route takes a request if the request's `pathKey(PATH$)` begins with the route's. No path holds a `?`. */
+/** A route matches if the request's `pathKey(PATH$)` starts with the route's key. Paths never contain `?`. */
 export function pathKey(path: string): string {
   return barePath(path) + (path.endsWith('$') ? '/?' : path.endsWith('*') ? '' : '/');
 }
 
-/** Whether every request for the second path also fits the first. */
+/** Whether every request that matches `inner` also matches `outer`. */
 export const coversPath = (outer: string, inner: string): boolean =>
   pathKey(inner).startsWith(pathKey(outer));
 
 type Place = Pick<RouteSpec, 'host' | 'path' | 'listen'>;
 
-/** The route among `all` that gets the requests for a place today. */
+/** Returns the route that currently serves the given host, path and port. */
 export function servingRoute<T extends Place>(
   all: readonly T[],
   { host = '', path, listen }: Place,
@@ -210,12 +210,12 @@ export function edgePortsOf({
   https,
   endsTls,
 }: Pick<RouteSpec, 'protocol' | 'listen' | 'https' | 'endsTls'>): number[] {
-  // The CA asks on port 80 before it gives a certificate.
+  // The CA validates on port 80 before issuing a certificate.
   if (protocol === 'tcp') return listen === undefined ? [] : endsTls ? [80, listen] : [listen];
   return https === 'off' ? [80] : [80, 443];
 }
 
-/** HAProxy keeps this much room in the buffer of every connection, whichever route it is for. */
+/** HAProxy reserves this much space in every connection's buffer, regardless of route. */
 export const headerBytes = ({ requestHeaders = [], responseHeaders = [] }: RouteSpec): number =>
   Math.max(
     ...[requestHeaders, responseHeaders].map((headers) =>
@@ -223,17 +223,17 @@ export const headerBytes = ({ requestHeaders = [], responseHeaders = [] }: Route
     ),
   );
 
-/** The record: `at` and `by` say when it was last changed, and by whom. */
+/** A stored route. `at` and `by` record its last change. */
 export const routeSchema = z.object({ v: z.literal(1), ...routeShape, at: z.number(), by: z.string() });
 export type Route = Readonly<z.infer<typeof routeSchema>>;
 
-/** HAProxy stands in front of an old proxy, which keeps the ports 80 and 443. */
+/** Runs HAProxy in front of an existing proxy, which keeps ports 80 and 443. */
 export const frontSchema = z.strictObject({
-  /** `true`: the old proxy learns the address of the client by the PROXY protocol. */
+  /** Passes client addresses to the existing proxy using the PROXY protocol. */
   proxyProtocol: z.boolean().optional(),
 });
 
-/** Where HAProxy listens then, in place of each port. */
+/** The ports that HAProxy listens on instead when it fronts an existing proxy. */
 export const frontPorts = { 80: 7455, 443: 7456 } as const;
 export const isWebPort = (port: number): port is keyof typeof frontPorts => port in frontPorts;
 

@@ -1,9 +1,9 @@
-/** Compares the fields of definitions by what they mean. The order of most lists means nothing. */
+/** Compares definitions semantically, ignoring the order of most lists. */
 
 import type { Defined } from './definition.ts';
 import { definedFields } from './definition.ts';
 
-/** The names of the fields in which two definitions differ. An order that means nothing is no difference. */
+/** Returns the fields that differ between two definitions, ignoring insignificant order. */
 export const changedFields = (before: Defined, after: Defined): (keyof Defined)[] =>
   definedFields.filter((name) => !meansTheSame(name, before, after));
 
@@ -25,7 +25,7 @@ const byName = ({ name }: { readonly name: string }): string => name;
 const plain = (list: readonly unknown[] | undefined) => sorted(list);
 
 const inOneOrder: { readonly [Name in keyof Defined]?: (defined: Defined) => unknown } = {
-  // Of two entries with one name, the order decides which one counts.
+  // Sort by name only, because order determines which duplicate wins.
   env: ({ env }) => sorted(env, byName),
   extraHosts: ({ extraHosts }) => sorted(extraHosts, byName),
   dnsOptions: ({ dnsOptions }) => sorted(dnsOptions, (option) => option.split(':')[0]),
@@ -56,7 +56,7 @@ const inOneOrder: { readonly [Name in keyof Defined]?: (defined: Defined) => unk
     ),
 };
 
-/** `skep run` names the first port in CF_INSTANCE_PORT, and searches networks in their order. A Compose file promises neither. */
+/** For `skep run`, order sets CF_INSTANCE_PORT and the network search order. Compose files guarantee neither. */
 const ofComposeFiles: typeof inOneOrder = {
   ports: ({ ports }) => plain(ports),
   fixedPorts: ({ fixedPorts }) => plain(fixedPorts),
@@ -73,7 +73,7 @@ export function meansTheSame(name: keyof Defined, before: Defined, after: Define
   return textOf(meaningOf(before)) === textOf(meaningOf(after));
 }
 
-/** One text for all definitions that do the same work, on whichever cell. */
+/** Serializes a definition canonically, ignoring placement. */
 export const workText = (defined: Defined): string =>
   definedFields
     .filter((name) => name !== 'placement' && defined[name] !== undefined)

@@ -11,24 +11,24 @@ const [minuteMs, weekMs] = [60_000, 7 * 24 * 3_600_000];
 
 export const scheduleLimits = {
   schedules: 500,
-  /** With `overlap`. */
+  /** Maximum concurrent runs with `overlap`. */
   openRuns: 10,
-  /** The newest runs stay in the record, and so do the newest that failed or were missed. */
+  /** How many of the latest runs, and of the latest failed or missed runs, are retained. */
   runs: { newest: 20, bad: 5 },
-  /** Each log is a stopped container, so fewer of them stay. */
+  /** Fewer logs are retained, because each needs a stopped container. */
   logs: { newest: 5, bad: 3 },
 } as const;
 
 export const scheduleDefaults = { timeZone: 'UTC', startWithinMs: 60 * minuteMs } as const;
 
-/** The names of its tasks are longer. */
+/** Limited to 100 characters, because task names add a suffix. */
 export const scheduleNameSchema = guidSchema.max(100, 'must be at most 100 characters');
 
 export const commandSchema = z.array(z.string().max(131_072)).min(1, 'must specify a command').max(1_024);
 
 /** What each run does. */
 const jobSchema = z.discriminatedUnion('kind', [
-  /** A new container with what the service has at that time. */
+  /** A new container with the service's configuration at the time of the run. */
   z.strictObject({
     kind: z.literal('like'),
     service: processGuidSchema,
@@ -40,12 +40,12 @@ const jobSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('in'),
     service: processGuidSchema,
-    /** Absent: the main container. */
+    /** Defaults to the main container. */
     sidecar: sidecarNameSchema.optional(),
     args: commandSchema,
     user: z.string().min(1).max(128).optional(),
   }),
-  /** A new container of an image. Secrets without a version are the newest at each run. */
+  /** A new container from an image. Unversioned secrets use the latest version at each run. */
   z.strictObject({
     kind: z.literal('image'),
     task: taskSpecSchema.omit({ guid: true, interactive: true, completionCallbackUrl: true }),
@@ -83,18 +83,18 @@ export const scheduleSpecSchema = z.strictObject({ ...timingShape, job: jobSchem
 export type ScheduleSpec = z.infer<typeof scheduleSpecSchema>;
 
 export const runSchema = z.object({
-  /** Its slot, or when somebody asked for it, in ms since 1970. */
+  /** Its scheduled time, or when it was requested, in ms since 1970. */
   at: z.number(),
   /** All slots from `at` to this one were missed. */
   until: z.number().optional(),
-  /** Who asked for it. Absent: it is the run of a slot. */
+  /** Who requested it. Omitted for scheduled runs. */
   by: z.string().optional(),
-  /** Absent: it never got a task. */
+  /** Omitted if no task was created. */
   task: taskGuidSchema.optional(),
   cellId: cellIdSchema.optional(),
   startedAt: z.number().optional(),
   endedAt: z.number().optional(),
-  /** Absent: it has not ended. */
+  /** Omitted until the run ends. */
   result: z.enum(['succeeded', 'failed', 'missed', 'cancelled']).optional(),
   exitCode: z.number().int().optional(),
   /** Why it did not succeed. */
@@ -108,15 +108,15 @@ export const scheduleSchema = z.object({
   v: z.literal(1),
   name: scheduleNameSchema,
   ...scheduleSpecSchema.shape,
-  /** The application whose Compose file has it. */
+  /** The application whose Compose file defines it. */
   application: z.string().optional(),
   /** When its settings were last stored, and by whom. */
   changedAt: z.number(),
   changedBy: z.string(),
   paused: z.object({ at: z.number(), by: z.string() }).optional(),
-  /** No slot up to this time will run any more. It stays when the clock goes back. */
+  /** No slot up to this time will run again, even if the clock is set back. */
   doneUntil: z.number(),
-  /** The newest first. */
+  /** Newest first. */
   runs: z.array(runSchema),
 });
 export type Schedule = Readonly<z.infer<typeof scheduleSchema>>;
@@ -138,11 +138,14 @@ export const serviceOf = (job: Job) => (job.kind === 'image' ? undefined : job.s
 export const argsOf = (job: Job): readonly string[] =>
   job.kind === 'in' ? job.args : ((job.kind === 'like' ? job.change : job.task).action?.args ?? []);
 
-/** The engine would look for a program of that name, unless the entrypoint is a shell. */
+/**
+ * Detects a command line passed as one argument, which the engine treats as a program name unless the entrypoint is a
+ * shell.
+ */
 export const isLineInOneWord = (args: readonly string[]): boolean =>
   args.length === 1 && /\s/.test(args.join());
 
-/** The secrets, files and mounts that the job names itself, and not through its service. */
+/** Returns the job's own secrets, files and mounts, excluding those inherited from its service. */
 export function ownUsesOf(job: Job): Pick<UnnamedTask, 'secrets' | 'files' | 'mounts'> {
   if (job.kind === 'in') return {};
   const { secrets, files, mounts } = job.kind === 'like' ? job.change : job.task;
@@ -151,7 +154,7 @@ export function ownUsesOf(job: Job): Pick<UnnamedTask, 'secrets' | 'files' | 'mo
 
 export const isBad = ({ result }: Run): boolean => result === 'failed' || result === 'missed';
 
-/** The newest run, if it failed or was missed. One that is open or was cancelled says nothing about that. */
+/** Returns the latest run if it failed or was missed. Unfinished and cancelled runs are skipped. */
 export function lastBadRun({ runs }: Pick<Schedule, 'runs'>): Run | undefined {
   const last = runs.find((run) => run.result === 'succeeded' || isBad(run));
   return last && isBad(last) ? last : undefined;

@@ -1,14 +1,17 @@
-/** Whether a person or a commit gave a value. That of a commit counts only while the commit has it. */
+/** Tracks whether a user or a commit set a secret. A commit's value only applies while the commit contains it. */
 import type { SecretVersion } from './secret.ts';
 
-/** The author of what a followed repository changes. That of a person also says how they logged in. */
+/** The actor for changes deployed from Git. A user's actor string also includes how they authenticated. */
 export const gitActor = 'git';
 
-/** The last value that a person gave, unless git has taken that over. A value of unknown origin is a person's. */
+/**
+ * Returns the last version set by a user, unless Git has taken it over. Versions of unknown origin are attributed to a
+ * user.
+ */
 export function personalVersion(versions: readonly SecretVersion[]): SecretVersion | undefined {
   const isOfCommit = ({ origin, by, from }: SecretVersion): boolean => {
     if (origin !== undefined) return origin === 'commit';
-    // A rollback repeats a value, and gives none.
+    // A rollback inherits the origin of the version it restores.
     const source = versions.find(({ number }) => number === from);
     return by === gitActor || (source !== undefined && isOfCommit(source));
   };

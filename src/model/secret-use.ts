@@ -1,10 +1,10 @@
-/** How LRPs and tasks use secrets and files. Apart from the schemas, which the CLI does not load. */
+/** How LRPs and tasks use secrets and files. Kept separate from the schemas, which the CLI does not load. */
 import type { SecretKind, SecretUse } from './secret.ts';
 import { containersOf } from './sidecar-use.ts';
 
-/** In base64 it still fits into one request. */
+/** Fits in one request even when base64-encoded. */
 export const secretMaxBytes = 500 * 1_024;
-/** Versions that something runs are kept besides. */
+/** Versions still in use are retained in addition to these. */
 export const secretVersionsKept = 20;
 
 export interface SecretId {
@@ -12,7 +12,7 @@ export interface SecretId {
   readonly name: string;
 }
 
-/** `sidecar`: the one that gets it. Absent: the main container. */
+/** `sidecar` is the container that receives it, or unset for the main container. */
 export type KnownUse = SecretUse & SecretId & { readonly sidecar?: string };
 
 /** An LRP, a definition or a task. */
@@ -25,7 +25,7 @@ export interface SecretUser {
 export const hasSecrets = ({ secrets, files, sidecars }: SecretUser): boolean =>
   (secrets ?? files) !== undefined || sidecars?.some(hasSecrets) === true;
 
-/** Of all its containers, the main one first. */
+/** Returns the secrets and files of all containers, main container first. */
 export const usesOf = ({ secrets = [], files = [], sidecars = [] }: SecretUser): KnownUse[] => [
   ...secrets.map((use) => ({ ...use, kind: 'secret' as const })),
   ...files.map((use) => ({ ...use, kind: 'file' as const })),
@@ -58,13 +58,13 @@ export function useText(use: KnownUse): string {
   return [`${which} ${where} ${placeOf(use)}`, ...options].join(', ');
 }
 
-/** A name and a text for each secret and file. */
+/** Returns a name and description for each secret and file. */
 export function secretFacts(user: SecretUser): (readonly [string, string])[] {
   const byName = Map.groupBy(usesOf(user), secretText);
   return [...byName].map(([name, uses]) => [name, uses.map(useText).join('; ')]);
 }
 
-/** The work with each secret and file of all its containers changed. */
+/** Applies `change` to every secret and file in all of the workload's containers. */
 export function mapUses<T extends SecretUser>(
   work: T,
   change: (use: SecretUse, kind: SecretKind) => SecretUse,
@@ -78,6 +78,6 @@ export function mapUses<T extends SecretUser>(
   };
 }
 
-/** The work with the newest version of each secret and file. */
+/** Unpins all secrets and files, so that they resolve to the latest version. */
 export const withoutVersions = <T extends SecretUser>(work: T): T =>
   mapUses(work, ({ version: _version, ...use }) => use);

@@ -1,13 +1,13 @@
 /**
- * Secrets and files: content that the cluster keeps in versions and gives to containers. Both work alike, so the code
- * calls both secrets. Only the kind `secret` is encrypted and never shown.
+ * Secrets and files: versioned content that the cluster provides to containers. They work the same way, so the code
+ * calls both secrets. Only the `secret` kind is encrypted and never displayed.
  */
 import { z } from 'zod';
 
 export const secretKindSchema = z.enum(['secret', 'file']);
 export type SecretKind = z.infer<typeof secretKindSchema>;
 
-/** It becomes a part of store keys, and the name of a file. */
+/** Used in store keys and as a file name. */
 export const secretNameSchema = z
   .string()
   .max(128)
@@ -89,36 +89,39 @@ export const secretUsesSchema = z.array(useSchema).max(1_024);
 
 export const versionFactsSchema = z.object({
   number: secretVersionSchema,
-  /** When somebody set it, in ms since 1970. */
+  /** When it was set, in ms since 1970. */
   at: z.number(),
   by: z.string(),
-  /** Only for files. The length of a password would help to guess it. */
+  /** Only set for files, because a password's length makes it easier to guess. */
   bytes: z.number().int().optional(),
-  /** It has the value of this earlier version. */
+  /** The earlier version whose value it restores. */
   from: secretVersionSchema.optional(),
 });
 
 const versionSchema = versionFactsSchema.extend({
-  /** `person`: from `skep secret set`. `commit`: from `skep up`, but git has it too. Absent: `by` tells. */
+  /**
+   * `person`: set with `skep secret set`. `commit`: set by `skep up`, but also in Git. If omitted, it is inferred from
+   * `by`.
+   */
   origin: z.enum(['person', 'commit']).optional(),
-  /** LRPs that do not get it by themselves, and why. */
+  /** Services that do not receive this version automatically, and why. */
   skips: z.array(z.object({ guid: z.string(), why: z.string() })).optional(),
 });
 export type SecretVersion = Readonly<z.infer<typeof versionSchema>>;
 
-/** The values have keys of their own. */
+/** A secret's metadata. The values are stored in separate records. */
 export const secretSchema = z.object({
   v: z.literal(1),
   kind: secretKindSchema,
   name: secretNameSchema,
-  /** The first application that has used it. The record of an application lists those that it has stored. */
+  /** The first application to use it. Secrets that an application stored are listed in its own record. */
   owner: z.string().optional(),
-  /** The newest first. */
+  /** Newest first. */
   versions: z.tuple([versionSchema], versionSchema),
 });
 export type Secret = Readonly<z.infer<typeof secretSchema>>;
 
-/** What a cell asks a server. Without `version`: the newest. */
+/** A cell's request for a secret's value. `version` defaults to the latest. */
 export const secretRequest = {
   params: z.object({
     kind: secretKindSchema,
@@ -127,7 +130,10 @@ export const secretRequest = {
   }),
   result: z.object({
     base64: z.string(),
-    /** For a secret of an application: the names of that and of its services. Logs show a value that is only a name. */
+    /**
+     * For an application's secret, the application and service names. Logs do not redact a value that equals one of
+     * them.
+     */
     names: z.array(z.string()).optional(),
     /** The hostnames of that application's routes. */
     domains: z.array(z.string()).optional(),

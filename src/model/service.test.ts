@@ -12,7 +12,7 @@ test.each([
   ['10.66.7.0/16', 'must begin with 10.66.0.0'],
   ['172.32.0.0/16', 'must be a private range'],
   ['8.8.0.0/16', 'must be a private range'],
-])('the range %s: %s', (range, problem) => {
+])('validates the range %s: %s', (range, problem) => {
   const { success, error } = serviceRangeSchema.safeParse(range);
   expect([success, error?.issues[0]?.message]).toEqual([
     problem === undefined,
@@ -20,7 +20,7 @@ test.each([
   ]);
 });
 
-test('addresses have places in their range', () => {
+test('converts between addresses and offsets in a range', () => {
   expect(addressAt('10.66.0.0/16', 256)).toBe('10.66.1.0');
   expect(placeOf('10.66.0.0/16', '10.66.1.0')).toBe(256);
   expect([placeOf('10.66.0.0/16', '10.67.0.0'), placeOf('10.66.0.0/16', '10.65.255.255')]).toEqual([
@@ -35,7 +35,7 @@ test.each([
     'ports can only be specified when the protocol is tcp or udp',
   ],
   [{ protocol: 'tcp', ports: [{ from: 9, to: 2 }] }, 'must list the lower port of the range first'],
-])('the rule %j: %s', (rule, problem) => {
+])('rejects the egress rule %j: %s', (rule, problem) => {
   const egress = [{ destinations: ['10.0.0.0/8'], ...rule }];
   expect(serviceSettingsSchema.safeParse({ egress }).error?.issues[0]?.message).toBe(problem);
 });

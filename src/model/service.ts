@@ -13,7 +13,7 @@ export type Protocol = z.infer<typeof protocolSchema>;
 
 const portNumber = z.number().int().min(1).max(65_535);
 
-/** A port of a container that others reach through the address of the service, and nobody from outside the cluster. */
+/** A container port that is reachable through the service address, but not from outside the cluster. */
 export const exposedPortSchema = z.strictObject({
   /** Container port. */
   port: portNumber,
@@ -23,7 +23,7 @@ export const exposedPortSchema = z.strictObject({
 export type ExposedPort = Readonly<z.infer<typeof exposedPortSchema>>;
 export const exposedPortsSchema = z.array(exposedPortSchema).max(256);
 
-/** `db`, `my_db`, `db.local`. In small letters, because names are compared without regard to case. */
+/** A DNS name such as `db`, `my_db` or `db.local`. Lowercase, because names are case-insensitive. */
 export const serviceNameSchema = z
   .string()
   .max(63, 'must be at most 63 characters')
@@ -46,7 +46,7 @@ export const publishedPortSchema = z.strictObject({
 });
 export type PublishedPort = Readonly<z.infer<typeof publishedPortSchema>>;
 
-/** Diego's rule: where the containers of an LRP may connect to outside the cluster. */
+/** A Diego-style egress rule: destinations outside the cluster that a service's containers can connect to. */
 export const egressRuleSchema = z
   .strictObject({
     /** `tcp`, `udp`, `icmp` or `all`. */
@@ -75,7 +75,7 @@ export const egressRuleSchema = z
   });
 export type EgressRule = Readonly<z.infer<typeof egressRuleSchema>>;
 
-/** A change of these fields replaces no instance. */
+/** Changing these fields does not replace instances. */
 export const serviceSettingsSchema = z.strictObject({
   /** DNS name within the application. Defaults to the service name in lowercase. */
   name: serviceNameSchema.optional(),
@@ -104,23 +104,26 @@ export const serviceSchema = z.object({
 });
 export type Service = Readonly<z.infer<typeof serviceSchema>>;
 
-/** RFC 2544 keeps it for tests of devices, so no network uses it. The lower half is for services, the upper for containers. */
+/**
+ * Reserved for benchmarking by RFC 2544, so unlikely to conflict. The lower half is for services, the upper for
+ * containers.
+ */
 export const defaultServiceRange = '198.19.0.0/16';
 export const serviceZone = 'skep.internal';
 
-/** The first place in the range that a service can have: 198.19.1.0. The places before it are for Skep itself. */
+/** The first offset available to services (198.19.1.0). Lower offsets are reserved for Skep. */
 export const firstServicePlace = 256;
 export const servicePlaces = 32_768 - firstServicePlace;
-/** Instances of one LRP that can have addresses of their own, so that one LRP does not take them all. */
+/** Maximum per-instance addresses for one LRP, so that it cannot exhaust the range. */
 const namedInstancesMax = 1_000;
 
-/** Follows the name of an LRP. */
+/** A message to append to an LRP's name. */
 export const noAddressLeft = `has no address, because all ${servicePlaces} service addresses are in use: remove unused services`;
 
-/** The address at a place in the range. */
+/** Returns the address at an offset in the range. */
 export const addressAt = (range: string, place: number): string => ipv4Text(ipv4Range(range).first + place);
 
-/** Undefined: the address is not in the range. */
+/** Returns the address's offset, or undefined if it is outside the range. */
 export function placeOf(range: string, address: string): number | undefined {
   const place = ipv4Number(address) - ipv4Range(range).first;
   return place >= 0 && place < 65_536 ? place : undefined;
@@ -128,7 +131,7 @@ export function placeOf(range: string, address: string): number | undefined {
 
 const privateRange = /^(10\.\d+|172\.(1[6-9]|2\d|3[01])|192\.168|198\.1[89])\./;
 
-/** What is wrong with a range for services and containers. Undefined: nothing. */
+/** Returns why a service range is invalid, or undefined if it is valid. */
 function rangeProblem(text: string): string | undefined {
   const [address = '', bits] = text.split('/');
   if (networkRange(text) === undefined || bits !== '16')
@@ -156,21 +159,21 @@ export function serviceNames({ guid, service }: Named): string[] {
   return [...new Set([service?.name ?? guid.toLowerCase(), ...(service?.aliases ?? [])])];
 }
 
-/** The name of an application as a part of host names. */
+/** An application's name as it appears in hostnames. */
 export const applicationZone = (domain: string): string => domain.toLowerCase();
 
-/** The name under which every container and host finds it. */
+/** The fully qualified name, which resolves from every container and host. */
 export const fullName = (name: string, zone: string): string => `${name}.${zone}.${serviceZone}`;
 
 const hostNamePattern = /^(?:[a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}$/;
 
-/** Whether the DNS can hold it. */
+/** Whether the text is a valid DNS name. */
 export const isHostName = (text: string): boolean => text.length <= 253 && hostNamePattern.test(text);
 
-/** The zone of a shared network. No application begins with `_`. */
+/** The DNS zone of a shared network. The `_` prefix cannot collide with an application name. */
 export const networkZone = (name: string): string => `_${name.toLowerCase()}`;
 
-/** Stands for a network inside an application, where rights name applications. No application has a `/`. */
+/** Identifies an application's inner network in access rules. The `/` cannot collide with an application name. */
 export const innerGroup = (application: string, network: string): string => `${application}/${network}`;
 
 /** What the addresses of an LRP depend on. */
@@ -182,11 +185,11 @@ interface Reached {
   readonly networks?: readonly unknown[] | undefined;
 }
 
-/** Whether others can reach the LRP. Its image may name ports, too: then its instances have them. */
+/** Whether the LRP declares any ports. Ports that only its image exposes are recorded on its instances. */
 export const hasPorts = ({ ports, fixedPorts, expose = [], service }: Reached): boolean =>
   ports.length + fixedPorts.length + expose.length + (service?.publish?.length ?? 0) > 0;
 
-/** Programs look up the names of others before they connect, so a chosen name answers even without a port. */
+/** Programs resolve their peers before connecting, so an explicit name resolves even without ports. */
 export const needsAddress = (lrp: Reached): boolean =>
   hasPorts(lrp) || lrp.service?.name !== undefined || lrp.networks !== undefined;
 
@@ -199,7 +202,7 @@ interface Declared {
   readonly service?: ServiceSettings | undefined;
 }
 
-/** The TCP ports that answer at the address of the service, without those that only the image names. */
+/** Returns the TCP ports served at the service address, except those that only the image exposes. */
 export function tcpPortsOf({ ports = [], fixedPorts = [], expose = [], service }: Declared): number[] {
   const isTcp = ({ protocol }: { readonly protocol?: Protocol | undefined }): boolean => protocol !== 'udp';
   const behind = [...fixedPorts, ...(service?.publish ?? [])]

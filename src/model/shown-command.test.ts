@@ -10,12 +10,12 @@ test.each([
   [['mysql', '-psecret', '--user=ann', '${PW}', 'a${PW}'], 'mysql|-p(hidden)|--user=(hidden)|${PW}|(hidden)'],
   [['mysql -psecret'], 'mysql (hidden)'],
   [['Secret1', '--Secret1', '(hidden) secret'], '(hidden)|(hidden)|(hidden)'],
-])('%j shows as %s, also a second time', (words, shown) => {
+])('redacts %j to %s, idempotently', (words, shown) => {
   expect(shownCommand(words).join('|')).toBe(shown);
   expect(shownCommand(shownCommand(words)).join('|')).toBe(shown);
 });
 
-test('a path loses its query', () => {
+test("redacts a path's query string", () => {
   expect(['/a', '/a?', '/a?t=x?y'].map((path) => shownPath(path))).toEqual(['/a', '/a?', '/a?(hidden)']);
 });
 
@@ -34,6 +34,6 @@ test.each([
     "failed to make HTTP request to '/up?(hidden)' on port 80: no",
   ],
   ["exit 1: unknown command 'serve now'", "exit 1: unknown command 'serve now'"],
-])('what an older cell has said of a check loses its arguments: %s', (crashReason, shown) => {
+])('redacts check arguments reported by an older cell: %s', (crashReason, shown) => {
   expect(parseReasons(JSON.stringify({ crashReason }))).toEqual({ crashReason: shown });
 });

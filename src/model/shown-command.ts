@@ -1,6 +1,6 @@
 /**
- * What everybody may read of a command. Any word can be a password, so this keeps the few that cannot, and does not
- * search for those that look like one.
+ * Redacts commands for display. Any argument could be a password, so this allowlists the few safe forms instead of
+ * searching for passwords.
  */
 
 export const hidden = '(hidden)';
@@ -10,12 +10,12 @@ const shell = /(^|\/)(a|ba|da|z)?sh$/;
 /** A flag or a reference to a secret, without a value. */
 const harmless = /^(--|--[a-z][a-z.-]{0,63}|-[a-zA-Z]|\$\{[\w.-]+\})$/;
 const flagWithValue = /^(--[a-z][a-z.-]{0,63}=|-[a-zA-Z](?=.))/s;
-/** So a second pass changes nothing. */
+/** Recognizing the mask makes redaction idempotent. */
 const mask = /^\(hidden(, from definition \d+)?\)$/;
 
 export const isMask = (text: string): boolean => mask.test(text);
 
-/** @param maskOf what stands for the hidden part of a word */
+/** @param maskOf returns the placeholder for a redacted argument */
 export function shownCommand(
   words: readonly string[],
   maskOf: (word: string) => string = () => hidden,
@@ -29,10 +29,10 @@ export function shownCommand(
   });
 }
 
-/** For reasons and events, which every role reads. */
+/** Redacts a command for failure reasons and events, which all roles can read. */
 export const shownLine = (words: readonly string[]): string => shownCommand(words).join(' ');
 
-/** The query of a URL may hold a token. */
+/** Redacts the query string, which may contain a token. */
 export function shownPath(path: string, maskOf: (path: string) => string = () => hidden): string {
   return path.replace(/(?<=\?).+/s, (query) => (mask.test(query) ? query : maskOf(path)));
 }

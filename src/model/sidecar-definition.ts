@@ -1,9 +1,9 @@
-/** A sidecar as a definition of its own, for code that deals with one container. */
+/** Presents a sidecar as a standalone definition, for code that handles a single container. */
 import { type Defined, withoutDefinition } from './definition.ts';
 import { type DesiredLrp } from './desired-lrp.ts';
 import type { Sidecar } from './sidecar.ts';
 
-/** The fields of a definition that count for all containers of an instance. */
+/** Definition fields that apply to all of an instance's containers. */
 const shared = new Set(
   `ports expose fixedPorts placement priority networkMode networks innerNetworks hostname domainname extraHosts dns
   dnsSearch dnsOptions`.split(/\s+/),

@@ -33,19 +33,19 @@ export const sidecarShape = {
   /** Name of the sidecar, for logs and `skep exec`. */
   name: sidecarNameSchema,
   image: imageReferenceSchema,
-  /** The exact image. Absent in a request: Skep finds out what `image` means now. */
+  /** Image digest. If a request omits it, Skep resolves `image`. */
   imageDigest: z
     .string()
     .regex(/^sha256:[a-f0-9]{64}$/)
     .optional(),
   /**
-   * Absent: it starts before the main container, and stops after it. Otherwise it starts when the main container has
-   * `started` or is `healthy`, and stops before it.
+   * By default, the sidecar starts before the main container and stops after it. If set, it starts once the main
+   * container has `started` or is `healthy`, and stops first.
    */
   after: z.enum(['started', 'healthy']).optional(),
   /** With `after`: earlier sidecars that must be healthy before it starts. */
   waitsFor: z.array(sidecarNameSchema).min(1).max(sidecarsMax).optional(),
-  /** With `after`: status 0 is no crash. `must`: it counts as healthy only when it has ended. */
+  /** With `after`, treats exit status 0 as completion. With `must`, it is only healthy once it has completed. */
   completes: z.enum(['must', 'may']).optional(),
   pull: shape.pull,
   action: runActionSchema.default({ kind: 'run', args: [] }),
@@ -80,7 +80,7 @@ const sidecarSchema = z
       'requires the "after" setting, because a sidecar that starts before the main container must keep running',
   });
 export type Sidecar = Readonly<z.infer<typeof sidecarSchema>>;
-/** The same before defaults are filled in. */
+/** A sidecar before defaults are applied. */
 export type SidecarInput = z.input<typeof sidecarSchema>;
 
 export const sidecarsSchema = z

@@ -1,23 +1,23 @@
-/** A sink: a syslog server or a Loki that gets the lines of all or some applications from each cell. */
+/** A log sink: a syslog or Loki server to which each cell forwards the logs of some or all applications. */
 import { z } from 'zod';
 import { guidSchema } from './ids.ts';
 
 export const sinksMax = 10;
 
-/** Its URL, tenant and CA are sealed under another key of the store. */
+/** The sink's URL, tenant and CA are encrypted and stored in a separate record. */
 export const sinkSchema = z.object({
   v: z.literal(1),
   name: guidSchema,
-  /** Cells save their positions under it. A sink that is removed and added again gets another one. */
+  /** The key for each host's saved log positions. Changes if the sink is removed and added again. */
   id: z.string().regex(/^[\w-]{1,64}$/),
-  /** It grows when the sink is replaced, so that cells fetch the URL again. */
+  /** Incremented when the sink is replaced, so that hosts refetch the URL. */
   version: z.number().int(),
   kind: z.enum(['syslog', 'loki']),
-  /** The address without token and password. */
+  /** The address, without its token or password. */
   shown: z.string(),
-  /** Empty: all. */
+  /** Empty means all applications. */
   applications: z.array(z.string()),
-  /** It gets the lines from this time on. A replacement keeps it. */
+  /** Logs are forwarded from this time on. Unchanged when the sink is replaced. */
   addedAt: z.number(),
   addedBy: z.string(),
 });

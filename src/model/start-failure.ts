@@ -1,4 +1,4 @@
-/** The sentence for a container that never ran. Records keep it, so its words must stay. */
+/** The failure reason for a container that never ran. It is stored in records, so do not reword it. */
 export function startFailure(what: 'create' | 'run', why: string): string {
   return `failed to ${what} container: ${why}`;
 }

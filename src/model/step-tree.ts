@@ -1,9 +1,12 @@
-/** The tree of steps that a container runs: Diego's actions. Apart from the schema, which the CLI does not load. */
+/**
+ * The tree of steps that a container runs (Diego's actions). Kept separate from the schema, which the CLI does not
+ * load.
+ */
 import { hidden, isMask, shownCommand } from './shown-command.ts';
 
 export interface RunStep {
   readonly kind: 'run';
-  /** The program. Absent: the container's own command, with its entrypoint. */
+  /** The program to run. Defaults to the container's entrypoint and command. */
   readonly path?: string | undefined;
   readonly args?: readonly string[] | undefined;
   readonly dir?: string | undefined;
@@ -17,7 +20,7 @@ interface Transfer {
   readonly from: string;
   readonly to: string;
   readonly user?: string | undefined;
-  /** With this name the log says when it begins and ends. */
+  /** If set, the start and end of the transfer are logged under this name. */
   readonly artifact?: string | undefined;
 }
 
@@ -75,7 +78,10 @@ export function mapLeaves(step: Step, change: (leaf: Leaf) => Leaf): Step {
   return { ...step, actions: step.actions.map((step) => mapLeaves(step, change)) };
 }
 
-/** `files.example:8443`. All else of a URL may be a secret, and so may a host that is hard to tell from a login. */
+/**
+ * Returns the host, such as `files.example:8443`, because the rest of a URL may be secret. Undefined if the host could
+ * be confused with credentials.
+ */
 function hostOfUrl(url: string): string | undefined {
   const [, host, rest = ''] =
     /^https?:\/\/(?:[^/?#@]*@)?((?:[\w.-]+|\[[\da-f:]+\])(?::\d+)?)([/?#].*)?$/is.exec(url) ?? [];
@@ -89,7 +95,7 @@ export function shownUrl(url: string, maskOf: (text: string) => string = () => h
   return `${/^https?:\/\//.exec(url)?.[0] ?? 'https://'}${host === undefined ? '' : `${host}/`}${maskOf(url)}`;
 }
 
-/** The tree as a viewer gets it. */
+/** Redacts the tree for viewers. */
 export function shownSteps(tree: Step, maskOf: (text: string) => string = () => hidden): Step {
   return mapLeaves(tree, (step) => {
     if (step.kind === 'download') return { ...step, from: shownUrl(step.from, maskOf) };
@@ -101,14 +107,14 @@ export function shownSteps(tree: Step, maskOf: (text: string) => string = () => 
   });
 }
 
-/** `download to /app`, `run pip`. Every role may read it. */
+/** Returns a label that is safe for all roles, such as `download to /app` or `run pip`. */
 export function leafName(step: Leaf): string {
   if (step.kind === 'download') return `download to ${step.to}`;
   if (step.kind === 'upload') return `upload of ${step.from}`;
   if (step.path === undefined) return 'the command';
   const [flag, line = ''] = step.args ?? [];
   const isOneCommand = /(^|\/)[a-z]*sh$/.test(step.path) && flag === '-c' && !/[;&|\n]/.test(line);
-  // Unlike an argument, the name of a program is no password. An assignment before it may hold one.
+  // A program name is safe to show, but its arguments or a leading assignment may contain a password.
   const names = [isOneCommand ? (line.split(' ')[0] ?? '') : '', step.path];
   return `run ${names.find((name) => /^[\w./+-]+$/.test(name)) ?? hidden}`.slice(0, 100);
 }
@@ -125,8 +131,8 @@ export const isPlainSetup = (tree: Step | undefined): boolean =>
   /^(download )*(run )*$/.test(stepsOf(tree).reduce((text, { kind }) => `${text}${kind} `, ''));
 
 /**
- * New downloads replace the downloads, and new commands the commands. Any other tree is replaced whole.
- * @param removed the kinds of steps that go in any case
+ * Replaces downloads and commands independently. Any other tree is replaced entirely.
+ * @param removed step kinds to drop even if no replacement is given
  */
 export function mergedSetup(
   before: Step | undefined,

@@ -10,7 +10,7 @@ const issuesOf = (tree: unknown) =>
 const nested = (depth: number): Step => Array.from({ length: depth - 1 }).reduce<Step>(tried, sh('true'));
 const download = (from: string, more = {}): Step => ({ kind: 'download', from, to: '/app', ...more });
 
-test('a tree that is too deep, too wide or too large is refused', () => {
+test('rejects a tree that is too deep, too wide or too large', () => {
   expect(issuesOf(nested(12))).toBeUndefined();
   for (const depth of [13, 100_000])
     expect(issuesOf(nested(depth))).toEqual([': may be nested at most 12 levels deep']);
@@ -41,7 +41,7 @@ test.each([
   [{ kind: 'timeout', timeout: '5m', action: sh('true') }, 'timeoutMs: is missing,: has no field "timeout"'],
   [[sh('true')], 'must be a single step'],
   [serial({ kind: 'exec' } as never), 'actions.0.kind: must be run, download'],
-])('[diego 34, 79] a wrong step is refused with its place: %#', (tree, words) => {
+])('[diego 34, 79] rejects an invalid step and reports its path: %#', (tree, words) => {
   expect(issuesOf(tree)?.join()).toMatch(words);
 });
 
@@ -51,24 +51,24 @@ test.each([
   ['https://s3cret:1/x@files.example/a', 'https://(hidden)'],
   ['https://ann:s3cret@x@files.example', 'https://(hidden)'],
   ['${URL}/s3cret', 'https://(hidden)'],
-])('a viewer gets of %s only the host, in a tree that is still valid', (url, shown) => {
+])('redacts %s to at most its host, and keeps the tree valid', (url, shown) => {
   const tree = shownSteps(serial(download(url), { kind: 'upload', from: '/out', to: url }));
   expect(tree).toEqual(serial(download(shown), { kind: 'upload', from: '/out', to: shown }));
   expect([issuesOf(tree), shownSteps(tree)]).toEqual([undefined, tree]);
 });
 
-test('the arguments and variables of a step are hidden, also in its name', () => {
+test("redacts a step's arguments and variables, including in its name", () => {
   const steps = [sh('pip install s3cret', { env: [{ name: 'A', value: 's3cret' }] }), sh('PW=s3cret psql')];
   expect(JSON.stringify(shownSteps(serial(...steps)))).not.toMatch('s3cret');
   expect(steps.map(leafName)).toEqual(['run pip', 'run sh']);
 });
 
-test('the refusal of a URL does not quote it', () => {
+test('does not quote an invalid URL in the error', () => {
   const body = { guid: 'job', image: 'job:1', setup: download('ftp://ann:s3cret@files') };
   expect(() => validate(taskSpecSchema, body, 'body')).toThrow(/must begin with http[^3]*$/);
 });
 
-test('a step is named by its program, and a line of several commands by its shell', () => {
+test('names a step after its program, or after the shell for compound commands', () => {
   const programs = ['python3', '/usr/bin/php8.2', 'PW=1'].map((path) => ({ kind: 'run', path }) as const);
   const lines = ['pip3 install "a"', 'cd /app && make', 'echo a; exit 7'].map((line) => sh(line));
   expect([...programs, ...lines].map(leafName).join()).toBe(

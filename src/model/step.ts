@@ -1,4 +1,4 @@
-/** Checks a tree of steps. */
+/** Validates step trees. */
 import { z } from 'zod';
 import { type Step, stepLimits } from './step-tree.ts';
 
@@ -32,14 +32,14 @@ const variable = z.strictObject({
 const run = z
   .strictObject({
     kind: z.literal('run'),
-    /** The program. Absent: the entrypoint and the command of the container. */
+    /** The program to run. Defaults to the container's entrypoint and command. */
     path: withoutNul(1_024).min(1).optional(),
-    /** Its arguments. No shell reads them. */
+    /** Arguments, passed without a shell. */
     args: z.array(withoutNul(stepLimits.bytes)).max(1_024).optional(),
-    /** Where it runs. Absent: the directory of the container. */
+    /** Working directory. Defaults to the container's. */
     dir: path.optional(),
     user,
-    /** More variables. They win over those of the container. */
+    /** Additional environment variables, which override the container's. */
     env: z.array(variable).max(1_024).optional(),
     resourceLimits: z
       .strictObject({
@@ -81,7 +81,7 @@ export const stepTreeSchema: z.ZodType<Step> = z.lazy(() =>
         kind: z.literal('upload'),
         /** The file in the container. */
         from: path,
-        /** The URL that gets it. */
+        /** Destination URL. */
         to: url,
         method: z.enum(['POST', 'PUT']).optional(),
         ...transfer,
@@ -93,7 +93,7 @@ export const stepTreeSchema: z.ZodType<Step> = z.lazy(() =>
       z.strictObject({
         kind: z.literal('timeout'),
         action: stepTreeSchema,
-        /** After this time the step is cancelled, in ms. */
+        /** Time in ms after which the step is cancelled. */
         timeoutMs: z
           .number()
           .int()
@@ -116,7 +116,7 @@ export const stepTreeSchema: z.ZodType<Step> = z.lazy(() =>
   ),
 );
 
-/** It goes level by level, because the schema would follow a deep tree until the stack is full. */
+/** Checks the limits iteratively, because the recursive schema would overflow the stack on a deep tree. */
 function excessOf(value: unknown): string | undefined {
   let [level, count] = [[value], 0];
   for (let depth = 1; level.length > 0; depth++) {
@@ -132,7 +132,7 @@ function excessOf(value: unknown): string | undefined {
   return undefined;
 }
 
-/** The words follow the name of the field, or "It". */
+/** Returns a message phrased to follow the field's name, or "It". */
 function phrase(issue: z.core.$ZodRawIssue): string | undefined {
   if (issue.code === 'unrecognized_keys')
     return `has no field ${issue.keys.map((key) => JSON.stringify(key)).join(' or ')}`;
@@ -162,5 +162,5 @@ const checked = z.unknown().transform((value, context): Step => {
     : data;
 });
 
-// Programs that walk the schemas see one value here, and no endless tree.
+// Opaque to tools that walk the schemas, so that they do not recurse forever.
 export const stepSchema = checked as z.ZodType<Step, Step>;

@@ -1,13 +1,13 @@
-/** What the mounts of one instance or task ask of its cell. The scheduler reads it from the records of the volumes. */
+/** What an instance's or task's mounts require of its cell. The scheduler derives this from the volume records. */
 import type { HostMounts, HostPath } from './host-mounts.ts';
 import type { CellId } from './ids.ts';
 import type { RefusalCause } from './refusal-cause.ts';
 import type { VolumeId } from './volume-use.ts';
 
 export interface Storage {
-  /** Its volumes that lie on the disk of one cell, or will. */
+  /** Its volumes that are, or will be, stored on a cell's local disk. */
   readonly volumes: readonly VolumeId[];
-  /** The only cell that it may go to, the volume that says so, and what an operator can do while that cell is away. */
+  /** The cell that it is pinned to, the volume that pins it, and what an operator can do while that cell is offline. */
   readonly home?:
     | {
         readonly cellId: CellId;
@@ -17,20 +17,20 @@ export interface Storage {
         readonly copies?: number;
       }
     | undefined;
-  /** Volumes without a home. They get the cell that takes the work. */
+  /** Volumes without a home. They are placed on the cell that gets the workload. */
   readonly fresh: readonly VolumeId[];
   /** Where `fresh` should go if the work fits there. */
   readonly preferredHome?: CellId | undefined;
-  /** The keys of `fresh`, and of other volumes without a home that something mounts together with them. */
+  /** The keys of `fresh`, and of other unplaced volumes that are mounted together with them. */
   readonly kin: readonly string[];
   readonly drivers: readonly string[];
-  /** What it mounts of the host, also through a volume with `o=bind`. */
+  /** Its bind mounts, including volumes with `o=bind`. */
   readonly folders: readonly HostPath[];
-  /** No cell may take it now. */
+  /** Set if it cannot be placed on any cell yet. */
   readonly wait?: { readonly cause: RefusalCause; readonly change: string } | undefined;
-  /** The keys of all its volumes, with the revisions that all this is from. 0: there is no record yet. */
+  /** The key and revision of each volume record that was read. Revision 0 means that there is no record yet. */
   readonly read: readonly { readonly key: string; readonly revision: number }[];
-  /** Equal texts mean equal needs. */
+  /** Equal strings mean equal requirements. */
   readonly text: string;
 }
 
@@ -42,6 +42,6 @@ export interface CommonHome {
 
 export interface CellStorage {
   readonly hostMounts?: HostMounts | undefined;
-  /** Why its disk takes no new volume. Absent: it does. */
+  /** Why the disk cannot accept new volumes. Unset if it can. */
   readonly noNewVolume?: string | undefined;
 }

@@ -1,17 +1,17 @@
-/** The callback of a task: Diego's rules for when it is sent again, and what it says. */
+/** Task completion callbacks: Diego's retry rules, and the resulting messages. */
 import type { Millis } from './ids.ts';
 
 export const callbackRules = {
-  /** In one round. */
+  /** Attempts per round. */
   tries: 3,
-  /** Until the head of the answer is there. */
+  /** Timeout for receiving the response headers. */
   tryMs: 10_000,
   pauseMs: 1_000,
-  /** Between two rounds. */
+  /** Delay between rounds. */
   againMs: 30_000,
-  /** From the end of the task. */
+  /** How long to retry after the task ends. */
   givesUpMs: 120_000,
-  /** The same while no cell can send it. That is not the fault of the receiver. */
+  /** The longer limit that applies while no cell can send the callback, which is not the receiver's fault. */
   waitsForCellMs: 1_800_000,
 } as const;
 
@@ -24,25 +24,27 @@ interface Calling {
   readonly callbackGaveUpAt?: Millis | undefined;
 }
 
-/** It has ended, and Skep still tries to tell its receiver. */
+/** Whether the task has ended and Skep is still trying to deliver its callback. */
 export const awaitsCallback = ({ state, completionCallbackUrl, callbackGaveUpAt }: Calling): boolean =>
   completionCallbackUrl !== undefined &&
   callbackGaveUpAt === undefined &&
   (state === 'COMPLETED' || state === 'RESOLVING');
 
-/** A task is `RESOLVING` without a round when the leader has changed during one. */
+/** When the next round is due. A leader change during a round can leave a task `RESOLVING` with no round running. */
 export const callbackDueAt = ({ state, callbackError, updatedAt }: Calling): Millis =>
   state === 'COMPLETED' && callbackError === undefined ? 0 : updatedAt + callbackRules.againMs;
 
-/** Diego's 503 and 504, and what a proxy answers while the receiver restarts or has too much to do. */
+/**
+ * Retryable statuses: Diego's 503 and 504, plus what a proxy returns while the receiver is restarting or overloaded.
+ */
 export const isBusyStatus = (status: number): boolean => [429, 502, 503, 504].includes(status);
 
-/** How a round has ended. `unsent`: no cell could ask the receiver. */
+/** The outcome of a round. `unsent` means that no cell could send the request. */
 export type RoundEnd =
   | { readonly kind: 'answered'; readonly status: number }
   | { readonly kind: 'failed' | 'unsent'; readonly reason: string };
 
-/** `delivered`: the task is deleted. After any other end it may hold the only copy of the result, so it stays. */
+/** The task is only deleted once `delivered`, because otherwise it may hold the only copy of the result. */
 export function afterRound(
   { firstCompletedAt = 0 }: Calling,
   end: RoundEnd,

@@ -1,4 +1,4 @@
-/** A task that is like a service: what it takes from the service, and what its caller may change. */
+/** Derives a task from a service's configuration, with overrides from the caller. */
 import type { z } from 'zod';
 import { optionsOf } from './container-options.ts';
 import { type DesiredLrp, updatedFieldsSchema } from './desired-lrp.ts';
@@ -11,7 +11,7 @@ import { mergedSetup } from './step-tree.ts';
 import { type TaskSpec, taskSpecSchema } from './task.ts';
 import { type Place, volumesOf } from './volume-use.ts';
 
-/** An absent field stays as the service has it, and null removes it. */
+/** Omitted fields keep the service's value, and `null` clears them. */
 export const likeChangeSchema = updatedFieldsSchema
   .omit({
     image: true,
@@ -46,9 +46,9 @@ export type UnnamedTask = Omit<TaskSpec, 'guid'>;
 
 /** The instance whose volumes the task gets. */
 export interface LikePlace extends Place {
-  /** Instances have their devices to themselves, so a task beside one gets none. */
+  /** Devices are exclusive, so a task next to a running instance gets none. */
   readonly isRunning: boolean;
-  /** It writes to a directory of its host, perhaps through a volume with `o=bind`. */
+  /** Whether it writes to a host directory, possibly through a volume with `o=bind`. */
   readonly hasLocalData?: boolean;
 }
 
@@ -86,13 +86,15 @@ export function taskOfService(lrp: DesiredLrp, place: LikePlace): UnnamedTask {
   };
 }
 
-/** Where a task that runs for a service may connect to. */
+/** The outbound access rules that a task inherits from its service. */
 export function networkRulesOf({ service }: Pick<DesiredLrp, 'service'>): TaskSpec['service'] {
   const { mayReach, egress } = service ?? {};
   return (mayReach ?? egress) && { mayReach, egress };
 }
 
-/** In an instance, the names of its service may mean that instance. In a task they must mean the service. */
+/**
+ * In an instance, the service's names may resolve to the instance itself. In a task, they must resolve to the service.
+ */
 export function withoutOwnNames({
   guid,
   service,
@@ -107,7 +109,7 @@ export function withoutOwnNames({
   };
 }
 
-/** Such a use has no version, so the task gets the newest one, as the instances have. */
+/** Secrets with a signal are unversioned, so the task gets the latest version, like the instances. */
 const withoutSignal = ({ signal: _signal, ...use }: SecretUse): SecretUse => use;
 
 function mountAt(lrp: DesiredLrp, mount: Mount, place: Place): Mount {
@@ -117,7 +119,7 @@ function mountAt(lrp: DesiredLrp, mount: Mount, place: Place): Mount {
   return { ...shared, volume: use.name };
 }
 
-/** A volume brings the task to its cell by itself. A directory of a host does not. */
+/** Volumes pin the task to their cell automatically, but bind mounts need a constraint. */
 function placementAt(
   { placement, mounts = [] }: DesiredLrp,
   { cellId, hasLocalData = false }: LikePlace,

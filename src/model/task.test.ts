@@ -33,7 +33,7 @@ const running = next(startTask(assigned, a, 'try-1', 3));
 const completed = next(completeTask(running, a, { failed: false, exitCode: 0, result: 'ok' }, 4));
 const resolving = next(resolveTask(completed, 5));
 
-describe('the states of a task', () => {
+describe('task state transitions', () => {
   it.each([
     ['a PENDING task is given to a cell', assignTask(pending, a, 9), 'PENDING'],
     ['but not to a second one', assignTask(assigned, b, 9), 'InvalidStateTransition'],
@@ -68,7 +68,7 @@ describe('the states of a task', () => {
     expect(outcome(move)).toBe(expected);
   });
 
-  it('[diego 42] cancelling completes it at once, with exactly this reason', () => {
+  it("[diego 42] cancelling completes the task immediately, with Diego's exact reason", () => {
     expect(next(failTask(running, cancelReason, 9))).toMatchObject({
       state: 'COMPLETED',
       failed: true,
@@ -91,20 +91,20 @@ describe('the states of a task', () => {
     });
   });
 
-  it('[diego 26] a reason above 1 KiB is cut', () => {
+  it('[diego 26] truncates a failure reason to 1 KiB', () => {
     expect(
       next(completeTask(running, a, { failed: true, failureReason: 'y'.repeat(2_000) }, 9)).failureReason,
     ).toHaveLength(1_024);
   });
 
-  it('a refusal is kept until a cell is found, and the same one again changes nothing', () => {
+  it('keeps a placement error until a cell is assigned, and ignores repeats', () => {
     const refusal = { message: 'insufficient resources: memory', cells: 2, counts: { memory: 2 } };
     const noted = next(noteTaskRefusal(pending, refusal, 9));
     expect(outcome(noteTaskRefusal(noted, { ...refusal }, 10))).toBe('unchanged');
     expect(next(assignTask(noted, a, 11)).placementError).toBeUndefined();
   });
 
-  it('every record that a verb makes is one that the store accepts', () => {
+  it('every transition produces a record that passes the schema', () => {
     for (const task of [pending, assigned, running, completed, resolving]) {
       expect(taskSchema.safeParse(task).success).toBe(true);
     }

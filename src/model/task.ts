@@ -1,4 +1,4 @@
-/** A task: it runs an image at most once. This file has its record and how its state may change. */
+/** The record and state transitions of a task, which runs an image at most once. */
 
 import { z } from 'zod';
 import { type Refusal, refusalSchema } from './actual-lrp.ts';
@@ -150,8 +150,8 @@ export function assignTask(task: Task, cellId: CellId, now: Millis): TaskMove {
 }
 
 /**
- * PENDING → RUNNING. The cell may create the container only after this is stored. The same attempt may ask again; any
- * other is refused.
+ * PENDING → RUNNING. The cell may only create the container once this is stored. The same attempt can retry, and any
+ * other is rejected.
  */
 export function startTask(task: Task, cellId: CellId, attempt: string, now: Millis): TaskMove {
   if (task.state === 'RUNNING' && task.cellId === cellId && task.attempt === attempt) {
@@ -207,10 +207,10 @@ export function failTask(task: Task, reason: string, now: Millis, cause?: MoveCa
   return completed(task, { failed: true, failureReason: reason, cause }, now);
 }
 
-/** A server that `knows` this lets a new task have the name of a failed one that is kept. Others refuse the name. */
+/** Capability: the server lets a new task reuse the name of a retained failed task. Older servers reject the name. */
 export const keptFailures = 'kept-failures';
 
-/** It or its callback has failed, and nothing more will happen to it. It stays so that somebody can look. */
+/** Whether the task or its callback failed permanently. Such tasks are retained for inspection. */
 export const isKeptFailure = (task: Task): boolean =>
   task.state === 'COMPLETED' &&
   task.schedule === undefined &&
@@ -220,7 +220,7 @@ export const isKeptFailure = (task: Task): boolean =>
 export const givesUpName = (task: Task, now: Millis): boolean =>
   isKeptFailure(task) && now - (task.firstCompletedAt ?? 0) >= defaults.taskKeptMs;
 
-/** Whether it has ended, and its cell is to keep its log. */
+/** Whether the task has ended and its cell should retain the log. */
 export const keepsLog = (task: Task): boolean =>
   awaitsCallback(task) || isKeptFailure(task) || (task.state === 'COMPLETED' && task.schedule !== undefined);
 
@@ -228,7 +228,7 @@ export const isOpenTask = ({ state }: Task): boolean => state === 'PENDING' || s
 
 const nameMaxChars = 128;
 
-/** The name that a failed task gets when a new one takes its own: `backup-1224-0301`, by the time of its end in UTC. */
+/** The new name for a failed task whose name is reused, such as `backup-1224-0301`, based on its end time in UTC. */
 export function secondName(
   { guid, firstCompletedAt = 0 }: Task,
   isTaken: (guid: TaskGuid) => boolean,
@@ -243,7 +243,7 @@ export function secondName(
   }
 }
 
-/** Whether somebody should look: it failed in the last day, and nobody cancelled it or saw it fail on a terminal. */
+/** Whether the task needs attention: it failed in the last day, and was neither cancelled nor interactive. */
 export function hasFailedLately(task: Task, now: Millis): boolean {
   const { failed, interactive, firstCompletedAt = 0, cause } = task;
   return (
@@ -254,8 +254,8 @@ export function hasFailedLately(task: Task, now: Millis): boolean {
 export const cancelReason = 'task was cancelled';
 
 /**
- * The task found no place, or failed before its process started. It waits for the next try, until it has used them all.
- * Only the cell that holds its attempt may reject a RUNNING task.
+ * Requeues a task that could not be placed or failed before its process started, until its retries run out. Only the
+ * cell that holds the attempt may reject a RUNNING task.
  */
 export function rejectTask(task: Task, reason: string, now: Millis, cause?: CrashCause): TaskMove {
   if (task.state !== 'PENDING' && task.state !== 'RUNNING') return illegal(task, 'PENDING');
@@ -267,7 +267,7 @@ export function rejectTask(task: Task, reason: string, now: Millis, cause?: Cras
   return moved(rest, { state: 'PENDING', ...rejection, ...recordedCause(cause) }, now);
 }
 
-/** Notes why a PENDING task has no place. This uses up no try. The same reason again changes nothing. */
+/** Records why a PENDING task cannot be placed, without using up a retry. Repeating the same reason is a no-op. */
 export function noteTaskRefusal(task: Task, refusal: Refusal, now: Millis): TaskMove {
   if (task.state !== 'PENDING') return illegal(task, 'PENDING');
   if (JSON.stringify(task.placementError) === JSON.stringify(refusal))

@@ -1,4 +1,4 @@
-/** Swarm's templates, such as `{{.Task.Slot}}`. The cell fills them in when it makes a container. */
+/** Swarm's templates, such as `{{.Task.Slot}}`. The cell expands them when it creates a container. */
 
 export interface TemplateFacts {
   readonly guid: string;
@@ -38,6 +38,6 @@ function meaningOf(inside: string): ((facts: TemplateFacts) => string) | undefin
 export const fillTemplates = (text: string, facts: TemplateFacts): string =>
   text.replace(template, (all, inside: string) => meaningOf(inside)?.(facts) ?? all);
 
-/** The text with a letter in the place of each known template. */
+/** Replaces each known template with a placeholder letter. */
 export const withoutTemplates = (text: string): string =>
   text.replace(template, (all, inside: string) => (meaningOf(inside) === undefined ? all : 'x'));

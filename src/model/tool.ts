@@ -1,4 +1,4 @@
-/** A service whose profile is off. It has no instances, and exists only so that tasks can be like it. */
+/** A service whose profile is disabled. It has no instances, and only serves as a template for tasks. */
 import type { DesiredLrp } from './desired-lrp.ts';
 
 export const toolAnnotation = "only used by 'skep task run --like'";

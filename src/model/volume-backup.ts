@@ -1,4 +1,4 @@
-/** The backups of a volume: what the operator has set, and how the last ones went. Passwords and keys are not here. */
+/** A volume's backup settings and recent results. Passwords and keys are stored elsewhere. */
 
 import { z } from 'zod';
 import { backupTargetSchema } from './backup-target.ts';
@@ -65,7 +65,7 @@ export const backupSettingsSchema = z.object({
 });
 export type BackupSettings = Readonly<z.infer<typeof backupSettingsSchema>>;
 
-/** An LRP that mounted the volume when a backup was made. */
+/** A service that mounted the volume at the time of a backup. */
 export const writerSchema = z.object({
   guid: z.string().max(256),
   definition: z.number().int(),
@@ -77,9 +77,9 @@ export const backupIdSchema = z.string().regex(/^[0-9a-f]{8,64}$/, 'must be a ba
 
 export const backupSchema = z.object({
   id: backupIdSchema,
-  /** It holds every write before this time, in ms since 1970. */
+  /** The backup includes all writes before this time, in ms since 1970. */
   at: z.number(),
-  /** The volume that it was made of, as `APPLICATION/NAME`. */
+  /** The source volume, as `APPLICATION/NAME`. */
   volume: z.string().max(600),
   bytes: z.number(),
   writers: z.array(writerSchema),
@@ -99,20 +99,28 @@ export const volumeBackupSchema = backupSettingsSchema.extend({
   since: z.number(),
   /** Differs from the cluster's current mark if the settings come from a restored cluster state. */
   setBy: z.string().optional(),
-  /** `true`: the first backup creates the repository. Later a missing one is an error, because its disk may be away. */
+  /**
+   * Lets the first backup create the repository. After that, a missing repository is an error, because its disk may be
+   * unmounted.
+   */
   isNew: z.boolean().optional(),
   last: backupSchema.extend({ addedBytes: z.number(), pauseMs: z.number() }).optional(),
   /** What the last backup could not check or preserve. */
   warnings: z.array(z.string()).optional(),
-  /** When a verification last passed. Absent: the next one reads all data. */
+  /** When a verification last passed. If omitted, the next one reads all data. */
   verifiedAt: z.number().optional(),
-  /** The cell that found the target on its own host. It may no longer be the home. */
+  /** The host on which the target was found to be local. The volume may have moved since. */
   localTo: cellIdSchema.optional(),
-  /** Set when `target` lies in the target of the cluster: the `repository` of that one. Then it has no keys of its own. */
+  /**
+   * The cluster backup's `repository`, if `target` is inside the cluster's target. The volume then has no credentials
+   * of its own.
+   */
   ofCluster: z.string().optional(),
-  /** The backup that the next backup of the cluster names. Those of volumes that are mounted together are of one moment. */
+  /**
+   * The backup that the next cluster backup will refer to. Volumes that are mounted together share one point in time.
+   */
   forCluster: backupSchema.optional(),
-  /** The last backup of the cluster that has tried to back it up. */
+  /** The last cluster backup run that attempted this volume. */
   inRun: z.object({ id: z.string(), failure: z.string().optional() }).optional(),
 });
 export type VolumeBackup = Readonly<z.infer<typeof volumeBackupSchema>>;
@@ -121,14 +129,14 @@ export const suspendedBackupSchema = backupSettingsSchema.extend({
   ofCluster: volumeBackupSchema.shape.ofCluster,
 });
 
-/** The last restore or import. It explains crashes that follow. */
+/** The last restore or import. Used to explain subsequent crashes. */
 export const restoredDataSchema = z.object({
   at: z.number(),
   /** The epoch that began with it. */
   epoch: z.number().int(),
-  /** Absent: an import. */
+  /** Omitted for an import. */
   backup: backupSchema.optional(),
-  /** The set with the data from before. */
+  /** The copy that holds the previous data. */
   aside: z.string().optional(),
 });
 
@@ -139,7 +147,7 @@ const line = (max: number) =>
     .max(max)
     .regex(/^\P{Cc}*$/u, 'must be a single line');
 
-/** What opens a repository. The vault keeps it. */
+/** A repository's credentials, which are stored in the vault. */
 export const backupKeysSchema = z.strictObject({
   /** Repository password. */
   password: line(1_024),

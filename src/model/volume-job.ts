@@ -1,6 +1,6 @@
 /**
- * Work on a volume that takes time. A volume has one job at most, and volumes with the same job id share one job. The
- * leader does the work. Its progress is in the record, so the next leader continues with it.
+ * Long-running volume operations. A volume has at most one job, and volumes with the same job ID share it. The leader
+ * runs the job and stores its progress, so the next leader can resume it.
  */
 
 import { z } from 'zod';
@@ -10,20 +10,20 @@ import { backupSchema } from './volume-backup.ts';
 
 const jobShape = {
   id: z.string(),
-  /** Who asked for it. Absent: it was due. */
+  /** Who requested it. Omitted for scheduled jobs. */
   by: z.string().optional(),
   since: z.number(),
-  /** How many volumes share it. Absent: one. */
+  /** Number of volumes that share the job. Default: 1. */
   volumes: z.number().int().optional(),
-  /** How often a leader has begun it. Absent: it is queued. */
+  /** Number of times a leader has started it. Omitted while it is queued. */
   tries: z.number().int().optional(),
-  /** Who wants it to end. */
+  /** Who requested its cancellation. */
   cancelledBy: z.string().optional(),
-  /** What it does now, such as `pass 2, while it runs`. */
+  /** Current progress, such as `pass 2, while it runs`. */
   progress: z.object({ text: z.string(), bytes: z.number().optional() }).optional(),
 };
 
-/** The new data may lack a `VOLUME` of the image that lies in the volume. */
+/** Allows the new data to omit an image `VOLUME` that is stored in the volume. */
 const allowMissing = z.boolean().optional();
 
 export const volumeJobSchema = z.discriminatedUnion('kind', [
@@ -38,7 +38,7 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     isApplication: z.boolean().optional(),
     /** Present if Docker is down on the home: the failover pair under which it has blocked this volume's containers. */
     blockedPair: z.string().optional(),
-    /** Set when the new home counts: since when the service is away, and how many instances ran until then. */
+    /** Set once the new host's copy is active: when the downtime began, and how many instances were running before. */
     switched: z
       .object({
         awaySince: z.number(),
@@ -48,16 +48,16 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
       })
       .optional(),
   }),
-  /** `run`: the backup of the cluster that it is a part of. */
+  /** `run` is the cluster backup that this job belongs to. */
   z.object({ kind: z.literal('backup'), ...jobShape, run: z.string().optional() }),
   z.object({
     kind: z.literal('restore'),
     ...jobShape,
     to: cellIdSchema,
     backup: backupSchema,
-    /** It comes from another repository than that of the volume. */
+    /** Whether the backup comes from a repository other than the volume's own. */
     isForeign: z.boolean(),
-    /** The set that holds all of the backup. Absent: it is not fetched yet. */
+    /** The copy that holds the downloaded backup. Omitted until the download completes. */
     set: z.string().optional(),
     allowMissing,
     /** Present if several volumes or an application are restored: services to stop, which must not see the older data. */
@@ -72,7 +72,7 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
       })
       .optional(),
   }),
-  /** It begins when the set holds all of the archive. With `ifNew` it replaces no data. */
+  /** Starts once the whole archive has been received. With `ifNew`, it never replaces existing data. */
   z.object({
     kind: z.literal('import'),
     ...jobShape,
@@ -91,7 +91,7 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
       .optional(),
     allowMissing,
   }),
-  /** Returns an LRP from one definition to another, and this volume to its snapshot, if it has one. */
+  /** Rolls a service back to another definition, and this volume to its snapshot if it has one. */
   z.object({
     kind: z.literal('undo'),
     ...jobShape,
@@ -101,7 +101,7 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     to: z.number().int(),
     snapshot: z.string().optional(),
   }),
-  /** Makes a set count that an operator chose. `leastEpoch` is later than all that cells have seen. */
+  /** Activates a copy chosen by an operator. `leastEpoch` is later than any epoch that hosts have seen. */
   z.object({
     kind: z.literal('switch'),
     ...jobShape,

@@ -59,7 +59,7 @@ const retiredSchema = followerSchema.extend({
 });
 
 export const mirrorSchema = z.object({
-  /** Rises with every request that is granted to the primary, which invalidates any that are still in transit. */
+  /** Incremented for every request granted to the primary, which invalidates any still in transit. */
   term: z.number().int(),
   /** The ID of the follower that has every confirmed commit. */
   pairedWith: z.string().optional(),

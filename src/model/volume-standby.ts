@@ -1,4 +1,4 @@
-/** A standby copy of a volume waits on another cell, so that an operator can take it over when the home is lost. */
+/** A standby copy is kept on another cell, so that an operator can fail over to it if the volume's home is lost. */
 import { z } from 'zod';
 import { cellIdSchema } from './ids.ts';
 
@@ -19,7 +19,7 @@ export const standbySettingSchema = z.strictObject({
     .min(100, 'must be at least 100 ms')
     .max(pauseLimitMaxMs, 'must be at most 10 min')
     .default(5_000),
-  /** The cell for the copy. Absent: Skep chooses one. */
+  /** Host for the copy. Chosen automatically by default. */
   cell: cellIdSchema.optional(),
 });
 export type StandbySetting = Readonly<z.infer<typeof standbySettingSchema>>;
@@ -43,22 +43,22 @@ export const standbySchema = z.object({
   ...standbySettingSchema.shape,
   /** When it was turned on. */
   since: z.number(),
-  /** `true`: volumes of further instances of its LRP get the same setting. */
+  /** Also applies the setting to the volumes of the service's future instances. */
   isForEach: z.boolean().optional(),
   /** The last pause of the containers. */
   pause: z.object({ at: z.number(), ms: z.number(), ranOut: z.boolean().optional() }).optional(),
-  /** Refreshes that failed since the last complete one. `cellId`: the last of them failed on this receiver. */
+  /** Failed syncs since the last successful one. `cellId` is the receiver on which the last one failed. */
   failed: z
     .object({
       count: z.number().int(),
       cellId: cellIdSchema.optional(),
       /** The home did not pause the containers, because it expected a pause of this length. */
       expectedMs: z.number().optional(),
-      /** The last of them failed because the pause reached its limit. */
+      /** The last sync failed because the pause reached its limit. */
       ranOut: z.boolean().optional(),
     })
     .optional(),
-  /** The loss of the home, by its time, for which an event has offered the takeover. */
+  /** The time of the host loss for which an event has already suggested a takeover. */
   offeredFor: z.number().optional(),
   /** Why the standby host could not run the services that mount the volume. */
   obstacle: z.string().optional(),
@@ -67,10 +67,10 @@ export const standbySchema = z.object({
 });
 export type Standby = Readonly<z.infer<typeof standbySchema>>;
 
-/** The target held every change of the set `data` before the time `at`, by the clock of the home. */
+/** The target has every change made to copy `data` before `at`, by the source host's clock. */
 export const baselineSchema = z.object({ data: z.string(), at: z.number() });
 
-/** A set that is being received, or that the next copy begins with. It never counts while it is listed as a spare. */
+/** A copy that is being received, or that seeds the next sync. A spare is never the active copy. */
 export const spareSchema = z.object({
   id: z.string(),
   cellId: cellIdSchema,

@@ -9,11 +9,11 @@ export interface VolumeId {
   readonly name: string;
 }
 
-/** As people type it: `data` in the application `default`, otherwise `shop/data`. */
+/** The user-facing name: `data` in the `default` application, otherwise `shop/data`. */
 export const volumeText = ({ domain, name }: VolumeId): string =>
   domain === defaultDomain ? name : `${domain}/${name}`;
 
-/** The reverse of `volumeText`. It checks no spelling. */
+/** The inverse of `volumeText`. Does not validate the name. */
 export function volumeIdOf(text: string): VolumeId {
   const slash = text.indexOf('/');
   return slash < 0
@@ -33,7 +33,7 @@ export interface Mounting {
   readonly everyCell?: boolean | undefined;
 }
 
-/** Which instance of an LRP is meant. A task has no index. */
+/** Identifies an LRP instance. Tasks have no index. */
 export interface Place {
   readonly index?: number | undefined;
   readonly cellId?: string | undefined;
@@ -48,7 +48,7 @@ export type WithMounts = Pick<Mounting, 'mounts' | 'sidecars'>;
 export const hasMounts = (work: WithMounts | undefined): boolean =>
   work !== undefined && (work.mounts !== undefined || work.sidecars?.some(hasMounts) === true);
 
-/** Of all its containers, the main one first. */
+/** Returns the mounts of all containers, main container first. */
 export const allMounts = ({ mounts = [], sidecars }: WithMounts): readonly Mount[] =>
   sidecars === undefined ? mounts : [...mounts, ...sidecars.flatMap(allMounts)];
 
@@ -78,16 +78,16 @@ export function mountText(mount: Mount): string {
   return [...words, mount.readOnly === true && 'read-only'].filter(Boolean).join(', ');
 }
 
-/** By the name under which differences show them. */
+/** Describes each mount, keyed by its label in diffs. */
 export const mountFacts = ({ mounts = [] }: Pick<Mounting, 'mounts'>): (readonly [string, string])[] =>
   mounts.map((mount) => [`mount ${mount.path}`, mountText(mount)]);
 
-/** The `VOLUME`s of an image at which nothing is mounted. A mount at a directory above does not count. */
+/** Returns the image `VOLUME`s that have no mount at their exact path. Mounts on parent directories are ignored. */
 export function unmounted(
   folders: readonly string[],
   { mounts = [], tmpfs = [] }: Pick<Mounting, 'mounts'> & Pick<ContainerOptions, 'tmpfs'>,
 ): string[] {
   const bare = (path: string): string => path.replace(/\/+$/, '');
-  // Who puts a tmpfs there wants to keep nothing.
+  // A tmpfs means that the user does not want the data kept.
   return folders.filter((folder) => ![...mounts, ...tmpfs].some(({ path }) => bare(path) === bare(folder)));
 }

@@ -1,6 +1,6 @@
 /**
- * A volume holds data that outlives its containers. Its data lies on one cell, its home. Other sets of its data may lie
- * on any cell: a standby copy, a snapshot, an old copy. The record names the active copy.
+ * A volume holds data that outlives its containers. The active copy is stored on one cell, its home. Other copies
+ * (standby copies, snapshots and old copies) can be on any cell.
  */
 
 import { z } from 'zod';
@@ -13,10 +13,12 @@ import { jobEndSchema, volumeJobSchema } from './volume-job.ts';
 import { fallbackSchema, mirrorSchema, pairedFollower, withoutFollowers } from './volume-mirror.ts';
 import { baselineSchema, spareSchema, standbySchema } from './volume-standby.ts';
 
-/** Servers and cells say that they know volumes. An older one would start an instance without its data. */
+/**
+ * The capability that servers and cells advertise for volumes. An older host would start an instance without its data.
+ */
 export const volumeRecords = 'volumes';
 
-/** As in Docker. It becomes a part of store keys. */
+/** Follows Docker's naming rules. Used in store keys. */
 export const volumeNameSchema = z
   .string()
   .max(255, 'must be at most 255 characters')
@@ -25,11 +27,11 @@ export const volumeNameSchema = z
     'may only contain letters, digits, ".", "_" and "-", and must start with a letter or digit',
   );
 
-/** Drawn at random. It becomes the name of a directory. */
+/** A random ID, also used as a directory name. */
 export const drawnIdSchema = z.string().regex(/^[a-zA-Z0-9][a-zA-Z0-9-]{0,63}$/);
 const epochSchema = z.number().int().min(1);
 
-/** A volume that every cell mounts by itself, such as NFS. It has no home, no copies and no backups. */
+/** A volume that each host mounts directly, such as NFS. It has no home host, copies or backups. */
 export const volumeDriverSchema = z.strictObject({
   /** `local`, or a driver that is installed in the engine. */
   name: z.string().regex(/^[a-zA-Z0-9][\w.:/-]{0,127}$/, 'is not a valid volume driver name'),
@@ -37,22 +39,27 @@ export const volumeDriverSchema = z.strictObject({
   options: z.record(z.string().min(1).max(128), z.string().max(4_096)).default({}),
 });
 
-/** Periods whose writes the data lacks, because it went back to an earlier state. `from` 0: that time is unknown. */
+/** Periods whose writes are missing because the data was rolled back. A `from` of 0 means unknown. */
 const gapsSchema = z.array(z.object({ from: z.number(), until: z.number() }));
 const gapsMax = 4;
 
-/** A complete set of a volume's data that does not count now. */
+/** A complete but inactive copy of a volume's data. */
 export const dataSetSchema = z.object({
   id: drawnIdSchema,
-  /** `standby`: a copy for a takeover. `snapshot`: the time before an update. `aside`: an old copy, kept until a user deletes it. */
+  /**
+   * `standby`: a copy for failover. `snapshot`: the data before an update. `aside`: an old copy, kept until a user
+   * deletes it.
+   */
   kind: z.enum(['standby', 'snapshot', 'aside']),
   cellId: cellIdSchema,
   /** The epoch in which it was written. */
   epoch: epochSchema,
-  /** It holds every write before this time, in ms since 1970. */
+  /** The copy includes all writes before this time, in ms since 1970. */
   at: z.number(),
   bytes: z.number().optional(),
-  /** A snapshot holds the data as definition `from` of this LRP left it, before definition `to` touched it. */
+  /**
+   * For a snapshot, the update it precedes: the data is as definition `from` left it, before definition `to` started.
+   */
   before: z
     .object({
       lrp: z.string(),
@@ -62,7 +69,7 @@ export const dataSetSchema = z.object({
       update: z.string().optional(),
     })
     .optional(),
-  /** Of a standby copy: where the next copy may continue. */
+  /** For a standby copy, the starting point of the next sync. */
   baseline: baselineSchema.optional(),
   /** Shared by the standby copies that one sync made for an application's recovery group. */
   recoveryGroup: z.string().optional(),
@@ -72,11 +79,11 @@ export const dataSetSchema = z.object({
   damage: z.string().optional(),
   /** For an old copy that used to be a standby copy: why it was retained. */
   retainedFor: z.enum(['emptied', 'damaged', 'takeover']).optional(),
-  /** `true`: its cell was lost in a takeover, and the event log has not told of its return. */
+  /** Whether its host was lost in a takeover and no event has reported its return yet. */
   isAwaited: z.boolean().optional(),
   /** For an old copy left by an automatic failover: the period whose writes only this copy has. */
   lostWrites: z.object({ from: z.number(), until: z.number() }).optional(),
-  /** Of an old copy: the periods whose writes it lacks. */
+  /** For an old copy, the periods whose writes are missing. */
   gaps: gapsSchema.optional(),
   /** For an old copy, the hostnames of the instances that wrote it. */
   hostnames: hostnamesSchema.optional(),
@@ -92,20 +99,20 @@ export const volumeSchema = z.object({
   /** The application that it belongs to. */
   domain: domainNameSchema,
   name: volumeNameSchema,
-  /** A volume that was removed and created again has another one. */
+  /** Changes if the volume is removed and recreated. */
   id: drawnIdSchema,
   driver: volumeDriverSchema.optional(),
-  /** The cell whose disk holds it. Absent: nothing has used it yet, or it has a driver. */
+  /** The host that stores it. Omitted if it has never been used, or has a driver. */
   home: cellIdSchema.optional(),
-  /** Until it has a home: the host of its application's other volumes, which it gets if its service fits there. */
+  /** For an unplaced volume, the host of the application's other volumes. Used if the service fits there. */
   preferredHome: cellIdSchema.optional(),
-  /** It rises whenever `home` or `data` changes. The home keeps the same number beside the data. */
+  /** Incremented whenever `home` or `data` changes. The home host stores the same number with the data. */
   epoch: epochSchema,
   /** The id of the active copy. */
   data: drawnIdSchema,
-  /** `true`: its home has not made it yet. Only then a cell may begin with an empty directory. */
+  /** Whether its host has yet to create it. Only then may a host start with an empty directory. */
   isNew: z.boolean().optional(),
-  /** `true`: it is new, and an operator wants it empty although data of its name is known. */
+  /** Whether an operator chose to start this new volume empty, despite existing data under its name. */
   startsEmpty: z.boolean().optional(),
   /** Its epoch when the store was restored. A rename removes it. */
   restoredEpoch: epochSchema.optional(),
@@ -117,7 +124,7 @@ export const volumeSchema = z.object({
   job: volumeJobSchema.optional(),
   /** How the last job of each kind ended. */
   ended: z.record(z.string(), jobEndSchema).optional(),
-  /** `false`: an operator turned it off. */
+  /** `false` if an operator disabled it. */
   standby: standbySchema.or(z.literal(false)).optional(),
   failover: failoverSchema.optional(),
   /** Present if failover uses a PostgreSQL mirror instead of the standby copy. */
@@ -125,9 +132,9 @@ export const volumeSchema = z.object({
   /** Replaces `mirror` if the database cannot be mirrored. */
   fallback: fallbackSchema.optional(),
   spares: z.array(spareSchema).optional(),
-  /** Its size. The home reports it when it has changed by a tenth. */
+  /** Size in bytes. Updated when it changes by 10%. */
   bytes: z.number().optional(),
-  /** The definition with which each LRP wrote to it last, and the last update that did. */
+  /** For each service, the last definition and update that wrote to the volume. */
   writers: z
     .array(
       z.object({
@@ -138,13 +145,15 @@ export const volumeSchema = z.object({
       }),
     )
     .optional(),
-  /** LRPs that wrote to it with `image` after the backup of a restored store. `older` images must not write to it. */
+  /**
+   * Services that wrote to it with `image` after the restored store was backed up. `older` images must not write to it.
+   */
   laterWriters: z
     .array(
       z.object({
         lrp: z.string(),
         lrpEpoch: z.string(),
-        /** Absent: the main container. */
+        /** Omitted for the main container. */
         sidecar: z.string().optional(),
         image: z.string(),
         older: z.array(z.string()),
@@ -157,32 +166,32 @@ export const volumeSchema = z.object({
   backup: volumeBackupSchema.optional(),
   /** Custom backup settings, kept while backups are off. They apply again when backups resume. */
   suspendedBackup: suspendedBackupSchema.optional(),
-  /** `true`: the backups of the cluster leave it out. */
+  /** Excludes the volume from cluster backups. */
   noBackup: z.boolean().optional(),
   /** Backups that a cluster restore skipped in favour of an older one. Retention keeps them until `skippedUntil`. */
   skippedBackups: z.array(z.string()).optional(),
   skippedUntil: z.number().optional(),
-  /** When drills of its backups begin by themselves. `since`: when somebody set that. */
+  /** The schedule for automatic backup drills. `since` is when it was set. */
   drill: z.object({ schedule: z.string(), timeZone: z.string(), since: z.number() }).optional(),
-  /** `rehearsal` has the report. Absent: the drill could not begin. */
+  /** The last drill. `rehearsal` has its report, and is omitted if the drill could not start. */
   lastDrill: z
     .object({ at: z.number(), hasPassed: z.boolean(), text: z.string(), rehearsal: z.string().optional() })
     .optional(),
-  /** The name under which the repository keeps its backups, if that is an earlier one. */
+  /** The volume's former name, if the repository stores its backups under that name. */
   backedUpAs: z.object({ domain: domainNameSchema, name: volumeNameSchema }).optional(),
-  /** Its last names before renames, as people type them. A new volume of such a name does not start empty unasked. */
+  /** Its most recent former names. A new volume with one of these names only starts empty on request. */
   earlierNames: z.array(z.string()).optional(),
   restored: restoredDataSchema.optional(),
-  /** One of its sets is a Docker volume. That stays where it is, also when the set is removed. */
+  /** Set if one of its copies is an adopted Docker volume, which is left in place even if the copy is removed. */
   adopted: z.object({ name: z.string(), cellId: cellIdSchema, set: drawnIdSchema }).optional(),
   createdAt: z.number(),
 });
 export type Volume = Readonly<z.infer<typeof volumeSchema>>;
 
 /**
- * The record of a volume that holds nothing yet.
+ * Builds the record for an empty volume.
  *
- * @param draw gives a random name each time
+ * @param draw generates a random ID
  */
 export function newVolume(
   { domain, name, home, driver }: Pick<Volume, 'domain' | 'name' | 'home' | 'driver'>,
@@ -193,21 +202,21 @@ export function newVolume(
   return { v: 1, domain, name, id: draw(), ...place, epoch: 1, data: draw(), sets: [], createdAt: now };
 }
 
-/** Whether its name and its active copy are still those of a restored store. The disks may know later ones. */
+/** Whether its name and active copy are unchanged since a store restore. The disks may have newer ones. */
 export const isAsRestored = ({ restoredEpoch, epoch }: Volume): boolean => restoredEpoch === epoch;
 
-/** The gaps of data that goes back from `until` to `from`. Undefined: it has none. */
+/** Returns the gaps after rolling data back from `until` to `from`, or undefined if there are none. */
 export function gapsAfter({ gaps = [] }: Pick<Volume, 'gaps'>, from: number, until: number): Volume['gaps'] {
   const all = [...gaps.filter((gap) => gap.from < from), ...(from < until ? [{ from, until }] : [])];
   return all.length === 0 ? undefined : all.slice(-gapsMax);
 }
 
 /**
- * Makes another set the active copy, and keeps the one before as an old copy. This is the one step of a move, a
- * takeover, an undo, a restore and an import.
+ * Activates another copy and keeps the previous one as an old copy. This is the commit point of a move, takeover,
+ * rollback, restore or import.
  *
- * @param next without `at` it is as old as the record says, or lacks no write
- * @param writtenUntil when the old set was last written, as far as the cluster knows
+ * @param next without `at`, its recorded time is used, or it is assumed to be current
+ * @param writtenUntil when the old copy was last written, as far as the cluster knows
  */
 export function switchData(
   volume: Volume,
@@ -217,7 +226,7 @@ export function switchData(
   const { isNew: _new, startsEmpty: _chosen, home, epoch, data: _old, gaps: _gaps, ...rest } = volume;
   const { standby, spares, failover, mirror } = volume;
 
-  // An old copy brings its own gaps. Any other set has those of the data that it was copied from.
+  // An old copy has its own gaps. Any other copy inherits those of its source.
   const listed = volume.sets.find(({ id }) => id === next.id);
   const completeUntil = next.at ?? listed?.at ?? writtenUntil;
   const gaps = gapsAfter(listed?.kind === 'aside' ? listed : volume, completeUntil, writtenUntil);
@@ -226,7 +235,7 @@ export function switchData(
   return {
     ...rest,
     ...(spares && { spares: spares.filter(({ id }) => id !== next.id) }),
-    // The pauses of one disk say nothing about another.
+    // Pause measurements do not carry over to another host's disk.
     ...(standby &&
       next.cellId !== home && {
         standby: {
@@ -264,22 +273,22 @@ function asOldCopy({ isNew, home, data, epoch, gaps, hostnames }: Volume, writte
   ];
 }
 
-/** What the store knew when somebody removed a set. The cell keeps a set whose label says more. */
+/** The store's state when a copy was removed. The cell keeps the copy if its label is more recent. */
 export const discardTermsShape = {
   /** The latest epoch of the volume. */
   ifEpoch: z.number().int().optional(),
-  /** The name of the volume, as people type it. */
+  /** The volume's user-facing name. */
   ifNamed: z.string().optional(),
 };
 
-/** A set of data was removed or given up. The record stays until the cell has deleted the directory. */
+/** A copy that was removed or abandoned. The record remains until the cell deletes the directory. */
 export const discardSchema = z.object({
   v: z.literal(1),
   cellId: cellIdSchema,
-  /** The id of the set. */
+  /** The ID of the copy. */
   id: drawnIdSchema,
   volumeId: drawnIdSchema,
-  /** `true`: by the records it never counted. A restored store may be wrong about that, so the cell reads its label. */
+  /** Whether the records show that it was never active. A restored store may be wrong, so the cell checks the label. */
   isCopy: z.boolean().optional(),
   ...discardTermsShape,
   at: z.number(),

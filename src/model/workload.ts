@@ -27,7 +27,7 @@ export type EnvVar = Readonly<z.infer<typeof envVarSchema>>;
 /** The container's own command. Trees of steps are in `setup` and `main`. */
 export const runActionSchema = z.object({
   kind: z.literal('run'),
-  /** Replaces the image's CMD. Empty: the image's own. */
+  /** Overrides the image's CMD, unless empty. */
   args: z.array(z.string().max(131_072)).max(1_024).default([]),
   dir: z.string().startsWith('/', 'must be an absolute path').optional(),
   user: z.string().min(1).max(128).optional(),
@@ -98,7 +98,7 @@ export function utf8Length(text: string): number {
   return bytes;
 }
 
-/** Cuts a reason to 1,024 characters, as Diego does, and marks the cut. */
+/** Truncates a reason to 1,024 characters, as Diego does, and marks it as truncated. */
 export function clipReason(reason: string): string {
   const suffix = '(truncated)';
   if (reason.length <= defaults.reasonMaxChars) return reason;

@@ -1,4 +1,4 @@
-/** When the brain gives a service its address, and frees it. */
+/** Tests how the brain allocates and frees service addresses. */
 import { expect, onTestFinished, test } from 'vitest';
 import { buildDesired } from '../../test/kit/builders.ts';
 import {
@@ -16,7 +16,7 @@ import { noAddressLeft } from '../model/service.ts';
 import { encode } from '../store/core/codec.ts';
 import { desiredKey, serviceKey } from '../store/core/keys.ts';
 
-test('a service has an address soon after it was created, until its last instance is gone', async () => {
+test("allocates an address promptly, and frees it after the removed service's last instance is gone", async () => {
   const b = await brainBench(onTestFinished, { cells: ['a'] });
   await b.lead();
   await b.clock.advance(soonMs);
@@ -35,7 +35,7 @@ test('a service has an address soon after it was created, until its last instanc
   expect([b.state.desired.size, b.state.services.size]).toEqual([0, 0]);
 });
 
-test('an LRP without an address is named once, and gets one when others go', async () => {
+test('reports address exhaustion once, and allocates an address when one is freed', async () => {
   const b = await brainBench(onTestFinished);
   const instances = Array.from({ length: 32_512 }, (_, i) => `198.19.${(i + 256) >> 8}.${i & 255}`);
   const guid = 'greedy' as ProcessGuid;

@@ -1,4 +1,4 @@
-/** What the brain makes of desires, tasks, losses and returns, event by event. */
+/** Tests how the brain reacts to new LRPs and tasks, and to cells being lost or reconnecting. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildTask, builtAt } from '../../test/kit/builders.ts';
 import {
@@ -18,7 +18,7 @@ import type { ProcessGuid } from '../model/ids.ts';
 import { actualKey, presenceKey } from '../store/core/keys.ts';
 
 describe('placement', () => {
-  test('six instances are spread two by two over three cells, told of in one line', async () => {
+  test('spreads six instances evenly over three cells and logs one event', async () => {
     const b = await brainBench(onTestFinished, { cells: ['a', 'b', 'c'] });
     await b.lead();
     await b.clock.advance(soonMs);
@@ -32,7 +32,7 @@ describe('placement', () => {
     expect(new Set(held.map(({ record }) => record.value.instanceGuid)).size).toBe(6);
   });
 
-  test('[diego 311] what has no place says why, once, and is placed the moment capacity appears', async () => {
+  test('[diego 311] reports a placement error once, and places the instance as soon as capacity appears', async () => {
     const b = await brainBench(onTestFinished, {
       desired: [buildDesired({ instances: 1, memoryMb: 1_500 })],
       cells: ['a'],
@@ -57,7 +57,7 @@ describe('placement', () => {
     expect(ordinary(b.state)?.placementError).toBeUndefined();
   });
 
-  test('[diego 213, 270] what has no place is placed when something else leaves', async () => {
+  test('[diego 213, 270] places a pending instance when another one frees capacity', async () => {
     const b = await brainBench(onTestFinished, {
       desired: [buildDesired({ memoryMb: 600 }), buildDesired({ guid: 'old', memoryMb: 600 })],
       actual: [buildActual({ guid: 'old', state: 'RUNNING', cellId: 'a' })],
@@ -72,7 +72,7 @@ describe('placement', () => {
     expect(ordinary(b.state)?.state).toBe('CLAIMED');
   });
 
-  test('[diego 256, 257] with no cell nothing is placed; when one appears it is', async () => {
+  test('[diego 256, 257] places an instance once the first cell joins', async () => {
     const b = await brainBench(onTestFinished, { desired: [buildDesired()] });
     await b.lead();
     await b.clock.advance(soonMs);
@@ -85,7 +85,7 @@ describe('placement', () => {
     expect(events(b.state, 'cell.joined')).toHaveLength(1);
   });
 
-  test('a thousand instances claim exactly the room there is', async () => {
+  test('a thousand instances claim exactly the available capacity', async () => {
     const cells = ['a', 'b', 'c'].map((id) =>
       buildCell(id, { capacity: { memoryMb: 100_000, containers: 250 } }),
     );
@@ -101,7 +101,7 @@ describe('placement', () => {
 });
 
 describe('scaling and removal', () => {
-  test('[diego 113] extra instances are told to stop; their place is free once their records are gone', async () => {
+  test('[diego 113] retires surplus instances after scaling down', async () => {
     const b = await brainBench(onTestFinished, { desired: [buildDesired({ instances: 3 })], cells: ['a'] });
     await b.lead();
     await b.clock.advance(soonMs);
@@ -116,7 +116,7 @@ describe('scaling and removal', () => {
     expect(events(b.state, 'instance.retired')).toEqual(['web: 2 instances (1-2): stopping: scaled to 1']);
   });
 
-  test('a removed LRP is forgotten once its last record is gone', async () => {
+  test('deletes a removed LRP once its last instance record is gone', async () => {
     const b = await brainBench(onTestFinished, {
       desired: [buildDesired({ removedAt: builtAt })],
       actual: [buildActual(), buildActual({ index: 1, state: 'RUNNING', cellId: 'a' })],
@@ -130,7 +130,7 @@ describe('scaling and removal', () => {
     expect(b.state.desired.size).toBe(0);
   });
 
-  test('[diego 105] an instance that was stopped by itself is created and placed anew at once', async () => {
+  test('[diego 105] immediately recreates and places an instance whose record was deleted', async () => {
     const b = await brainBench(onTestFinished, { desired: [buildDesired()], cells: ['a'] });
     await b.lead();
     await b.clock.advance(soonMs);
@@ -165,14 +165,14 @@ describe('a lost cell', () => {
     ]);
     expect(events(b.state, 'instance.suspect')).toHaveLength(1);
   });
-  test('[diego 260] the suspect goes when the replacement runs', async () => {
+  test('[diego 260] the suspect is removed once the replacement is running', async () => {
     const b = await withLoss();
     await runAll(b);
     await b.clock.advance(soonMs);
     expect(suspect(b.state)).toBeUndefined();
     expect(ordinary(b.state)).toMatchObject({ state: 'RUNNING', cellId: 'b' });
   });
-  test('[diego 259] the suspect counts again when its cell is back first', async () => {
+  test('[diego 259] the suspect is reinstated if its cell reconnects first', async () => {
     const b = await withLoss();
     await b.put({ cells: ['a'] });
     await b.clock.advance(soonMs);
@@ -180,7 +180,7 @@ describe('a lost cell', () => {
     expect(ordinary(b.state)).toMatchObject({ state: 'RUNNING', cellId: 'a' });
     expect(events(b.state, 'instance.recovered')).toHaveLength(1);
   });
-  test('[diego 254] with every cell gone all instances are suspect; they count again when their cells return', async () => {
+  test('[diego 254] after all cells are lost, their instances are reinstated when they reconnect', async () => {
     const b = await withLoss();
     await b.change(presenceKey('b' as never), undefined);
     await b.clock.advance(soonMs);
@@ -190,7 +190,7 @@ describe('a lost cell', () => {
     expect([0, 1].map((index) => ordinary(b.state, index)?.state)).toEqual(['RUNNING', 'RUNNING']);
     expect([0, 1].map((index) => suspect(b.state, index))).toEqual([undefined, undefined]);
   });
-  test('a change of leader alone makes no cell lost and tells of none twice', async () => {
+  test('a leader change neither marks cells as lost nor repeats their join events', async () => {
     const b = await brainBench(onTestFinished, {
       desired: [buildDesired({ instances: 2 })],
       cells: ['a', 'b'],
@@ -208,13 +208,13 @@ describe('a lost cell', () => {
 });
 
 describe('tasks', () => {
-  test('a task is given to the cell with the fewest tasks and stays PENDING', async () => {
+  test('a task is assigned to a cell and stays PENDING', async () => {
     const b = await brainBench(onTestFinished, { tasks: [buildTask()], cells: ['a'] });
     await b.lead();
     await b.clock.advance(soonMs);
     expect(taskOf(b.state)).toMatchObject({ state: 'PENDING', cellId: 'a' });
   });
-  test('[diego 32] a task that fits nowhere is refused once a sweep and fails at the fourth, with the reason', async () => {
+  test('[diego 32] an unplaceable task is rejected once per sweep, and fails with the reason on the fourth', async () => {
     const b = await brainBench(onTestFinished, { cells: ['a'] });
     await b.lead();
     await b.clock.advance(soonMs);
@@ -231,7 +231,7 @@ describe('tasks', () => {
     expect(events(b.state, 'task.rejected')).toHaveLength(3);
     expect(events(b.state, 'task.completed')).toEqual([`job: failed: ${message}`]);
   });
-  test('a task that waits is placed the moment capacity appears, its refusals notwithstanding', async () => {
+  test('a pending task is placed as soon as capacity appears, despite earlier rejections', async () => {
     const b = await brainBench(onTestFinished, { tasks: [buildTask({ memoryMb: 5_000 })] });
     await b.lead();
     await b.clock.advance(defaults.convergeSweepMs + soonMs);
@@ -261,7 +261,7 @@ describe('a server that has just been started', () => {
     cells: ['b'],
   });
 
-  test('waits for a cell that no server could hear meanwhile, and keeps what it runs', async () => {
+  test('waits for a cell to reconnect, and keeps its instances', async () => {
     const b = await brainBench(onTestFinished, held(), { isNew: true });
     await b.lead();
     await b.clock.advance(defaults.presenceTtlMs - 1_000);
@@ -273,7 +273,7 @@ describe('a server that has just been started', () => {
     expect(events(b.state, 'cell.lost')).toEqual([]);
   });
 
-  test('takes it for lost after a lease', async () => {
+  test('treats the cell as lost after one lease period', async () => {
     const b = await brainBench(onTestFinished, held(), { isNew: true });
     await b.lead();
     await b.clock.advance(defaults.presenceTtlMs + soonMs);

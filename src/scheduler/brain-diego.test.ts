@@ -1,4 +1,4 @@
-/** Behaviours that Diego's tests verify of its scheduler, on a brain in memory: scripts/conformance. */
+/** Diego's scheduler test cases, run against an in-memory brain. See scripts/conformance. */
 import { expect, onTestFinished, test } from 'vitest';
 import { buildDesired, buildTask } from '../../test/kit/builders.ts';
 import {
@@ -12,7 +12,7 @@ import {
 } from '../../test/kit/scheduler/brain-bench.ts';
 import { actualKey } from '../store/core/keys.ts';
 
-/** Plays the cells' part: what is told to stop has stopped, what is claimed runs. */
+/** Simulates the cells: stops retired instances and starts claimed ones. */
 async function settle(b: BrainBench): Promise<void> {
   await b.clock.advance(soonMs);
   for (const [index, { ordinary: record }] of b.state.actual.get(web) ?? []) {
@@ -27,7 +27,7 @@ const running = ({ state }: BrainBench): number[] =>
     .filter((index) => ordinary(state, index)?.state === 'RUNNING')
     .sort((a, b) => a - b);
 
-test('[diego 110, 111, 112, 113] scaled up and down, exactly the lowest indexes run', async () => {
+test('[diego 110, 111, 112, 113] runs exactly the lowest indexes after scaling up or down', async () => {
   const b = await brainBench(onTestFinished, { cells: ['a', 'b'] });
   await b.lead();
   const seen: number[][] = [];
@@ -39,7 +39,7 @@ test('[diego 110, 111, 112, 113] scaled up and down, exactly the lowest indexes 
   expect(seen).toEqual([[], [0, 1], [0, 1, 2], [0], [], [0]]);
 });
 
-test('[diego 29, 257] what was desired before there was a brain is placed when one comes', async () => {
+test('[diego 29, 257] places workloads that were created before there was a leader', async () => {
   const b = await brainBench(onTestFinished, {
     desired: [buildDesired()],
     tasks: [buildTask()],
@@ -52,7 +52,7 @@ test('[diego 29, 257] what was desired before there was a brain is placed when o
   expect([ordinary(b.state)?.cellId, taskOf(b.state)?.cellId]).toEqual(['a', 'a']);
 });
 
-test('[diego 99] nothing of a removed LRP is left, nor the LRP', async () => {
+test('[diego 99] deletes a removed LRP and all its instances', async () => {
   const b = await brainBench(onTestFinished, { desired: [buildDesired({ instances: 2 })], cells: ['a'] });
   await b.lead();
   await settle(b);

@@ -1,4 +1,4 @@
-/** What the brain makes of drains and storms, pass by pass, over changes of leader. */
+/** Tests drains and the storm guard, including across leader changes. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   buildActual,
@@ -24,7 +24,7 @@ import type { CellId, ProcessGuid } from '../model/ids.ts';
 import { encode } from '../store/core/codec.ts';
 import { cellSpecKey, presenceKey } from '../store/core/keys.ts';
 
-/** Plays the cells' part: what is claimed runs and is ready, what is told to stop has gone. */
+/** Simulates the cells: makes claimed instances ready and removes retired ones. */
 async function playCells({ bbs, state, clock }: BrainBench): Promise<void> {
   const signal = new AbortController().signal;
   for (const indexes of state.actual.values()) {
@@ -52,7 +52,7 @@ const running = (index: number, cellId: string) =>
   buildActual({ index, state: 'RUNNING', cellId, routable: true });
 
 describe('a drain', () => {
-  test('[diego 236, 245, 249] starts the replacement first, then stops the old one, and is told as done', async () => {
+  test('[diego 236, 245, 249] starts the replacement, then stops the old instance and reports completion', async () => {
     const b = await brainBench(onTestFinished, {
       desired: [buildDesired()],
       actual: [running(0, 'a')],
@@ -82,7 +82,7 @@ describe('a drain', () => {
     expect(b.state.cellSpecs.get('a' as CellId)?.value.drain?.doneAt).toBe(b.clock.now() - soonMs);
   });
 
-  test('[diego 252] places nothing on the cell, and says who drains it; afterwards it is open again', async () => {
+  test('[diego 252] blocks placement until it is lifted, and reports who drained the cell', async () => {
     const b = await brainBench(onTestFinished, { cells: ['a'], specs: [buildDrained('a')] });
     await b.lead();
     await b.put({ desired: [buildDesired()] });
@@ -93,7 +93,7 @@ describe('a drain', () => {
     expect(ordinary(b.state)).toMatchObject({ state: 'CLAIMED', cellId: 'a' });
   });
 
-  test('moves no more at one time than it is told to, also after a change of leader, and comes to its end', async () => {
+  test('respects maxParallel across a leader change, and completes', async () => {
     const b = await brainBench(onTestFinished, {
       desired: [buildDesired({ instances: 5, memoryMb: 10 })],
       actual: [0, 1, 2, 3, 4].map((index) => running(index, 'a')),
@@ -121,7 +121,7 @@ describe('a drain', () => {
     expect(events(b.state, 'cell.drained')).toHaveLength(1);
   });
 
-  test('one that finds no place elsewhere holds up nobody whose turn comes after it', async () => {
+  test('is not blocked by an instance that cannot be placed elsewhere', async () => {
     const big = buildDesired({ guid: 'big', memoryMb: 900 });
     const b = await brainBench(onTestFinished, {
       desired: [big, buildDesired({ instances: 3, memoryMb: 10 })],
@@ -141,7 +141,7 @@ describe('a drain', () => {
     expect(b.state.actual.get('big' as ProcessGuid)?.get(0)?.evacuating?.value.state).toBe('RUNNING');
   });
 
-  test('keeps what finds no place until the deadline, which then stops it and fails tasks', async () => {
+  test('keeps an unplaceable instance until the deadline, then stops it and fails tasks', async () => {
     const b = await brainBench(onTestFinished, {
       desired: [buildDesired()],
       actual: [running(0, 'a')],
@@ -157,7 +157,7 @@ describe('a drain', () => {
     expect(events(b.state, 'task.completed')).toEqual(['job: failed: cell was drained before completion']);
   });
 
-  test('[diego 118, 238] of one of two cells brings all three instances to the other, none missing', async () => {
+  test('[diego 118, 238] moves instances to the remaining cell without downtime', async () => {
     const actual = [running(0, 'a'), running(1, 'b'), running(2, 'b')];
     const b = await brainBench(onTestFinished, {
       desired: [buildDesired({ instances: 3 })],
@@ -179,7 +179,7 @@ describe('a drain', () => {
     expect(claims(b.state)).toEqual({ a: 3 });
   });
 
-  test('taken back leaves what still runs there', async () => {
+  test('keeps still-running instances in place when it is cancelled', async () => {
     const b = await brainBench(onTestFinished, {
       desired: [buildDesired()],
       actual: [running(0, 'a')],
@@ -211,7 +211,7 @@ describe('the storm guard', () => {
     return { b, term };
   };
 
-  test('holds replacements back, loudly, also under the next leader', async () => {
+  test('pauses replacements and logs one event, even across a leader change', async () => {
     const { b, term } = await stormy();
     const held = () => [0, 1, 2].map((index) => [suspect(b.state, index)?.cellId, ordinary(b.state, index)]);
     const all = [
@@ -231,19 +231,19 @@ describe('the storm guard', () => {
     expect(events(b.state, 'brain.storm')).toHaveLength(1);
   });
 
-  test('lets them go when enough cells return; what has returned is as it was', async () => {
+  test("resumes replacements when enough cells reconnect, and keeps those cells' instances", async () => {
     const { b } = await stormy();
     await b.put({ cells: ['a'] });
     await b.clock.advance(soonMs);
     expect(ordinary(b.state, 0)).toMatchObject({ state: 'RUNNING', cellId: 'a' });
-    // Those that were cut off with it are about to return too: they have the time of a lease and a sweep.
+    // The other partitioned cells get one lease period and a sweep to reconnect too.
     expect([ordinary(b.state, 1), ordinary(b.state, 2)]).toEqual([undefined, undefined]);
     await b.clock.advance(defaults.presenceTtlMs + defaults.convergeSweepMs);
     expect(ordinary(b.state, 1)).toMatchObject({ state: 'CLAIMED' });
     expect(ordinary(b.state, 2)).toMatchObject({ state: 'CLAIMED' });
   });
 
-  test('replaces nothing when those who were cut off together return one after the other', async () => {
+  test('replaces nothing when the partitioned cells reconnect one by one', async () => {
     const { b } = await stormy();
     for (const cellId of ['a', 'b', 'c']) {
       await b.put({ cells: [cellId] });
@@ -256,7 +256,7 @@ describe('the storm guard', () => {
     );
   });
 
-  test('lets them go when an operator confirms the loss, and for good', async () => {
+  test('resumes replacements permanently when an operator confirms the loss', async () => {
     const { b } = await stormy();
     await b.put({
       settings: brainSettingsSchema.parse({ v: 1, stormConfirmedUntil: b.clock.now() + 60_000 }),
@@ -267,7 +267,7 @@ describe('the storm guard', () => {
     expect(claims(b.state)['d']).toBe(3);
   });
 
-  test('holds back also what was to be replaced before it was a storm, and has found no place yet', async () => {
+  test('also pauses replacements that were still unplaced when the storm began', async () => {
     const actual = [running(0, 'a'), running(1, 'b')];
     const desired = [
       buildDesired({ instances: 2, memoryMb: 600 }),
@@ -293,7 +293,7 @@ describe('the storm guard', () => {
     expect(claims(b.state)['d']).toBeUndefined();
   });
 
-  test('does not hold back two of four', async () => {
+  test('does not trigger when two of four cells are lost', async () => {
     const b = await brainBench(onTestFinished, {
       desired: [buildDesired()],
       actual: [running(0, 'a')],

@@ -1,4 +1,4 @@
-/** What the brain makes of an LRP with one instance on every cell, while cells come, go and are drained. */
+/** Tests `everyCell` LRPs as cells join, leave and are drained. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   buildActual,
@@ -46,7 +46,7 @@ const picture = (b: BrainBench, guid = shipper): string[] =>
       [cellId ?? home ?? '-', presence === 'ORDINARY' ? state : presence].join(': '),
     );
 
-/** Plays the cells that are present: what is claimed runs, and what is told to stop has gone. */
+/** Simulates the online cells: starts claimed instances and stops retired ones. */
 async function playCells(b: BrainBench): Promise<void> {
   const { bbs, state, clock } = b;
   for (const indexes of state.actual.values()) {
@@ -101,7 +101,7 @@ async function shipping(records: ClusterRecords, change: Partial<DesiredLrp> = {
 const lose = (b: BrainBench, cellId: string) => b.change(presenceKey(cellId as CellId), undefined);
 
 describe('one instance on every cell', () => {
-  test('runs on each cell that fits, also on those that join later', async () => {
+  test('runs on every eligible cell, including those that join later', async () => {
     const placement = placementSchema.parse({ tags: ['edge'] });
     const edge = (name: string) => buildCell(name, { optionalTags: ['edge'] });
     const b = await shipping({ cells: ['a', edge('b'), edge('c')] }, { placement });
@@ -122,7 +122,7 @@ describe('one instance on every cell', () => {
     );
   });
 
-  test('waits for a lost cell and runs nowhere else; when the cell is back, the same one counts', async () => {
+  test('waits for a lost cell instead of moving, and is reinstated when the cell reconnects', async () => {
     const b = await shipping({ cells: ['a', 'b', 'c'] });
     const [, before] = recordsOf(b);
     await lose(b, 'b');
@@ -138,7 +138,7 @@ describe('one instance on every cell', () => {
     expect(recordsOf(b)[1]).toMatchObject({ instanceGuid: before?.instanceGuid, presence: 'ORDINARY' });
   });
 
-  test('goes when somebody forgets the cell, and another cell gets its index', async () => {
+  test('is removed when its cell is forgotten, and a new cell reuses its index', async () => {
     const b = await shipping({ cells: ['a', 'b', 'c'] });
     await lose(b, 'b');
     await settle(b);
@@ -152,7 +152,7 @@ describe('one instance on every cell', () => {
     expect(picture(b)).toEqual(['a: RUNNING', 'd: RUNNING', 'c: RUNNING']);
   });
 
-  test('stays on a cordoned cell; a new cell that is cordoned gets none until it is open', async () => {
+  test('stays on a cordoned cell, and skips a new cell until it is uncordoned', async () => {
     const b = await shipping({ cells: ['a', 'b'] });
     const cordon = { by: 'ann', at: 0, reason: '' };
     const specs = ['b', 'c'].map((name) => ({ v: 1 as const, cellId: name as CellId, cordon }));
@@ -165,7 +165,7 @@ describe('one instance on every cell', () => {
     expect(picture(b)).toEqual(['a: RUNNING', 'b: RUNNING', 'c: RUNNING']);
   });
 
-  test('a drain stops it last, also a slow one, and the cell gets it back afterwards', async () => {
+  test('is stopped last in a drain, even a throttled one, and returns afterwards', async () => {
     const web = buildDesired({ instances: 2, memoryMb: 10 });
     const actual = [0, 1].map((index) =>
       buildActual({ index, state: 'RUNNING', cellId: 'a', routable: true }),
@@ -192,7 +192,7 @@ describe('one instance on every cell', () => {
     expect(picture(b)).toEqual(['a: RUNNING', 'b: RUNNING']);
   });
 
-  test('waits on its cell when there is no room, and says so', async () => {
+  test('waits for capacity on its cell and reports why', async () => {
     const small = buildCell('b', { capacity: { memoryMb: 100 } });
     const b = await shipping({ cells: ['a', small] }, { memoryMb: 300 });
     const waiting = b.state.actual.get(shipper)?.get(1)?.ordinary?.value;
@@ -204,7 +204,7 @@ describe('one instance on every cell', () => {
     });
   });
 
-  test('gets its room back when it starts again, before others that wait for room', async () => {
+  test('reclaims its capacity on restart, ahead of other pending instances', async () => {
     const b = await shipping({ cells: [buildCell('a', { capacity: { memoryMb: 300 } })] }, { memoryMb: 100 });
     const web = buildDesired({ memoryMb: 250 });
     await b.put({ desired: [web] });
@@ -218,7 +218,7 @@ describe('one instance on every cell', () => {
     expect(recordsOf(b)[0]?.instanceGuid).not.toBe(running?.instanceGuid);
   });
 
-  test('that was waiting when its cell was lost says that the cell is away', async () => {
+  test('reports that its cell is down if the cell is lost while it is pending', async () => {
     const b = await shipping(
       { cells: ['a', buildCell('b', { capacity: { memoryMb: 100 } })] },
       { memoryMb: 300 },
@@ -233,7 +233,7 @@ describe('one instance on every cell', () => {
   });
 });
 
-describe('an update of it', () => {
+describe('updating an everyCell LRP', () => {
   const update = async (b: BrainBench): Promise<void> => {
     const before = lrpOf(b);
     const next = redefineLrp(before, { ...definedBy(before), image: 'shipper:2' }, 2, b.clock.now());
@@ -250,7 +250,7 @@ describe('an update of it', () => {
     await b.change(rolloutKey(shipper), JSON.stringify(rollout));
   };
 
-  test('stops the old instance first, cell by cell, and waits for no cell that is away', async () => {
+  test('stops each old instance first, one cell at a time, and skips offline cells', async () => {
     const b = await shipping({ cells: ['a', 'b', 'c'] });
     await lose(b, 'c');
     await settle(b);

@@ -1,4 +1,4 @@
-/** Where an instance goes that has data in a `VOLUME` of its image. */
+/** Tests the placement of instances with data in an image `VOLUME`. */
 import { expect, onTestFinished, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../test/kit/builders.ts';
 import { LrpPlay } from '../../test/kit/cli/lrp-play.ts';
@@ -30,19 +30,19 @@ test.each([
   ['it has no data', undefined, 1_024, 'a'],
   ['b has its data', dataOn('b'), 1_024, 'b'],
   ['b has its data, but no room', dataOn('b'), 500, 'a'],
-])('after a crash, when %s', async (_, imageData, memoryMb, cellId) => {
+])('chooses a cell after a crash when %s', async (_, imageData, memoryMb, cellId) => {
   const { state } = await benchWith(buildActual({ crashCount: 1, imageData }), memoryMb);
   expect(ordinary(state)).toMatchObject({ state: 'CLAIMED', cellId });
 });
 
-test('it is replaced elsewhere when its host is lost', async () => {
+test('replaces the instance elsewhere when its host is lost', async () => {
   const bench = await benchWith(buildActual({ state: 'RUNNING', cellId: 'b', imageData: dataOn('b') }));
   await bench.change(presenceKey('b' as CellId), undefined);
   await bench.clock.advance(soonMs);
   expect(ordinary(bench.state)).toMatchObject({ state: 'CLAIMED', cellId: 'a', imageData: dataOn('b') });
 });
 
-test('a restart stops it first, and an update does not', () => {
+test('stops the old instance first in a restart, but not in an update', () => {
   const actual = [buildActual({ state: 'RUNNING', cellId: 'b', routable: true, imageData: dataOn('b') })];
   const play = () => new LrpPlay({ room: { a: 2, b: 2 }, on: ['b'], records: { actual } });
   const [restarted, updated] = [play(), play()];

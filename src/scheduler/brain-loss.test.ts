@@ -1,4 +1,4 @@
-/** How the brain writes the replacements of a lost cell, and what it leaves for later while there are many. */
+/** Tests how the brain writes replacements for a lost cell, and what it defers under load. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../test/kit/builders.ts';
 import { record } from '../../test/kit/recording-observer.ts';
@@ -41,7 +41,7 @@ test('one write makes the instance suspect and gives its replacement a cell', as
   expect(b.brain.stats()).toMatchObject({ decisions: 1, placed: 1, conflicts: 0, unplaced: 0 });
 });
 
-test('without room, that write says why, and the replacement is placed when there is room', async () => {
+test('without capacity, one write records the reason, and the replacement is placed later', async () => {
   const { b, auction, writes } = await loss(
     buildDesired({ memoryMb: 600 }),
     buildCell('b', { capacity: { memoryMb: 500 } }),
@@ -84,7 +84,7 @@ test('an LRP that is scaled to 0 before the auction gets no replacement', async 
   expect(b.brain.stats().placed).toBe(0);
 });
 
-test('a busy brain looks at everything in every fourth sweep, and an idle one in each', async () => {
+test('runs a full pass on every fourth sweep when busy, and on every sweep when idle', async () => {
   const sweeps: boolean[] = [];
   const nothing = (): void => undefined;
   const passed: BrainObserver['passed'] = ({ sweep, full }) => void (sweep && sweeps.push(full));

@@ -1,4 +1,4 @@
-/** What the metrics of a brain over the store in memory say. */
+/** Tests the brain's metrics against an in-memory store. */
 import { expect, onTestFinished, test } from 'vitest';
 import { buildDesired, buildDrained, buildTask, builtAt } from '../../test/kit/builders.ts';
 import { brainBench, soonMs } from '../../test/kit/scheduler/brain-bench.ts';
@@ -26,7 +26,7 @@ async function counted(records: Parameters<typeof brainBench>[1]) {
   return { bench, lines };
 }
 
-test('placements, refusals by their main reason, decisions by rule, passes and what waits', async () => {
+test('counts placements, failures by reason, decisions by rule, passes and pending workloads', async () => {
   const { bench, lines } = await counted({
     desired: [buildDesired({ instances: 2 }), buildDesired({ guid: 'big', instances: 3, memoryMb: 9_000 })],
     tasks: [buildTask()],
@@ -59,7 +59,7 @@ test('placements, refusals by their main reason, decisions by rule, passes and w
   expect(told).toContainEqual(expect.stringMatching(/^skep_brain_pass_duration_seconds_count [1-9]/));
 });
 
-test('a write of a leader that is none any more is counted, and the brain leads no more', async () => {
+test("counts a deposed leader's fenced write and clears the leader gauge", async () => {
   const { bench, lines } = await counted({ cells: ['a'] });
   const { ended } = await bench.lead();
   await bench.clock.advance(soonMs);

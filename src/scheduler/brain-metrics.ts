@@ -30,7 +30,7 @@ export class BrainMetrics implements BrainObserver {
   }
 
   refused(unplaced: readonly Unplaced[]): void {
-    // Work with equal needs shares one refusal object, so thousands of refusals make few groups.
+    // Workloads with equal requirements share one refusal object, so thousands of refusals form only a few groups.
     const byRefusal = tally(unplaced, ({ refusal }) => refusal);
     for (const [refusal, count] of byRefusal) {
       this.#metrics.count('skep_brain_placement_refusals_total', { reason: mainReason(refusal) }, count);

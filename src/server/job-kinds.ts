@@ -1,4 +1,4 @@
-/** What the leader does for each kind of job on a volume. */
+/** The leader's implementation of each kind of volume job. */
 
 import { backupJob } from './backups/volumes/backup-job.ts';
 import { importJob } from './backups/volumes/restore-job.ts';

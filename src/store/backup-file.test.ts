@@ -1,4 +1,4 @@
-/** Backup files: what is written is read back, and what was altered or cut off anywhere is told from it. */
+/** Tests that backup files round-trip, and that corruption or truncation is detected. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -42,7 +42,7 @@ async function readAll(): Promise<BackupRecord[]> {
   return found;
 }
 
-test('what is written is read back, record by record, and its ends say what it is', async () => {
+test('round-trips all records, with a matching header and trailer', async () => {
   await write(cluster);
   const verified = await verifyBackup(path, signal);
   expect(verified.header).toEqual({ ...origin, revision: 77, compression: 'zstd' });
@@ -56,7 +56,7 @@ test('what is written is read back, record by record, and its ends say what it i
   expect(readdirSync(folder)).toEqual(['one.skep-backup']);
 });
 
-test('who leads and what is to run out stays out; presences are marked', async () => {
+test('excludes the leader and expiring records, and marks presences as leased', async () => {
   const domain = { key: `${root}domain/old`, value: '{}', leased: true };
   const leader = { key: leaderKey, value: '{}', leased: true };
   const fromElsewhere = { key: `${root}auth/token/x`, value: 'tok\nen\u2028', leased: false };
@@ -69,18 +69,18 @@ test('who leads and what is to run out stays out; presences are marked', async (
   expect(read.filter(({ leased }) => leased)).toHaveLength(trailer.counts['presence'] ?? 0);
 });
 
-test('a store without a record makes a whole file', async () => {
+test('writes a valid file for an empty store', async () => {
   await write([]);
   expect((await verifyBackup(path, signal)).trailer.records).toBe(0);
 });
 
-test('a record that cannot be read is in the file, and is named', async () => {
+test('includes an unreadable record and reports its key', async () => {
   await write([...cluster, { key: `${root}desired/broken`, value: '{"guid":1}', leased: false }]);
   const { corrupt } = await verifyBackup(path, signal);
   expect(corrupt.map(({ key }) => key)).toEqual([`${root}desired/broken`]);
 });
 
-test('a bit that changed anywhere, and an end that is missing anywhere, is told', async () => {
+test('detects a flipped bit or truncation throughout the file', async () => {
   await write(cluster);
   const whole = readFileSync(path);
   const places = Array.from({ length: 60 }, (_, part) => Math.floor((part * whole.length) / 60));
@@ -98,7 +98,7 @@ test('a bit that changed anywhere, and an end that is missing anywhere, is told'
   await verifyBackup(path, signal);
 });
 
-test('the reason of a server that gave up is told', async () => {
+test('reports why the server could not finish the backup', async () => {
   await write(cluster);
   const whole = readFileSync(path);
   writeFileSync(
@@ -110,7 +110,7 @@ test('the reason of a server that gave up is told', async () => {
   );
 });
 
-test('a store that fails half way, or a signal, leaves no file behind', async () => {
+test('leaves no file behind after a store failure or abort', async () => {
   async function* failing(): AsyncGenerator<RecordPage> {
     yield { revision: 1, records: cluster };
     throw new Error('no quorum');
@@ -123,7 +123,7 @@ test('a store that fails half way, or a signal, leaves no file behind', async ()
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test('the store is read no faster than the bytes are taken', async () => {
+test('reads the store only as fast as the output is consumed', async () => {
   let asked = 0;
   let returned = false;
   async function* endless(): AsyncGenerator<RecordPage> {

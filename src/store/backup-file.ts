@@ -1,4 +1,4 @@
-/** A backup file on a disk. It is written completely or not at all, and read record by record with its checksum. */
+/** Backup files on disk: written atomically, and read as a stream of records with checksum verification. */
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -30,13 +30,10 @@ export interface BackupFile {
   readonly bodyFrom: number;
 }
 
-/** The first and the last line are shorter than this. */
+/** Upper bound on the length of the header and trailer lines. */
 const endMaxBytes = 16_384;
 
-/**
- * Writes the bytes to `path.partial` (mode 0600), makes them durable, and then gives the file its name. After an error
- * or an abort no file remains.
- */
+/** Writes to `path.partial` (mode 0600), syncs it and renames it into place. Leaves no file after an error or abort. */
 export async function writeBackupFile(
   path: string,
   bytes: AsyncIterable<Uint8Array>,
@@ -52,8 +49,8 @@ export async function writeBackupFile(
 }
 
 /**
- * Reads the first and the last line of the file. Only reading all records shows that the file is complete.
- * @throws SkepError `InvalidRequest` for a file that is not a backup, or has no end
+ * Reads only the header and trailer, which does not prove that the file is intact.
+ * @throws SkepError `InvalidRequest` if the file is not a backup or is truncated
  */
 export async function inspectBackup(path: string): Promise<BackupFile> {
   const file = await openBackup(path);
@@ -110,7 +107,7 @@ function headOf(head: Buffer, path: string): { header: BackupHeader; bodyFrom: n
   return { header: parsed.data, bodyFrom: end + 1 };
 }
 
-/** With its line break. */
+/** Includes the trailing newline. */
 function lastLine(tail: Buffer, path: string): Buffer {
   const from = tail.lastIndexOf(10, tail.length - 2);
   if (tail.at(-1) !== 10 || from < 0) throw damaged(path, 'unexpected end of file');
@@ -147,8 +144,8 @@ function damaged(path: string, what: string): SkepError {
 }
 
 /**
- * The records in portions, sorted by key. Only after the last portion is it known that the file is complete.
- * @throws SkepError `InvalidRequest` when the file is damaged; some records may have been returned before
+ * Yields the records in batches, sorted by key. The file is only known to be intact after the last batch.
+ * @throws SkepError `InvalidRequest` if the file is damaged, possibly after yielding some records
  */
 export async function* readBackup(file: BackupFile): AsyncGenerator<readonly BackupRecord[]> {
   const { path, trailer, bodyFrom } = file;
@@ -209,7 +206,7 @@ function recordOf(line: string, path: string): BackupRecord {
 
 export interface VerifiedBackup extends BackupFile {
   /**
-   * Records that this program cannot read, and why. The file itself is complete, so these records were in the store.
+   * Records that this release cannot read, and why. The file is intact, so they were already like this in the store.
    */
   readonly corrupt: readonly { readonly key: string; readonly reason: string }[];
 }

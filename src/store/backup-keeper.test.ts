@@ -1,4 +1,4 @@
-/** The backups of one server: when they are made, what remains of them, and what is said of failures. */
+/** Tests a server's local backups: scheduling, retention and failure reporting. */
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ let told: ClusterEvent[];
 let failure: Error | undefined;
 let life: AbortController;
 let isReady: boolean;
-/** How often the keeper asked whether the store can be read. */
+/** Number of calls to `isReady`. */
 let asked: number;
 
 beforeEach(() => {
@@ -57,7 +57,7 @@ function keeper(everyMs = hourMs): BackupKeeper {
   });
 }
 
-/** Real disks take real time: the clock goes on a little while they work. */
+/** Polls in real time for disk I/O, advancing the virtual clock in between. */
 async function until(what: () => boolean | Promise<boolean>): Promise<void> {
   for (let tries = 0; tries < 2_000; tries++) {
     if (await what()) return;
@@ -67,7 +67,7 @@ async function until(what: () => boolean | Promise<boolean>): Promise<void> {
   throw new Error('not in time');
 }
 
-test('one an hour, read back, told in the journal; only so many remain', async () => {
+test('saves a verified backup every hour, logs an event and prunes old backups', async () => {
   const kept = keeper();
   const running = kept.run(life.signal);
   const saved = (): number => told.filter(({ type }) => type === 'backup.saved').length;
@@ -85,7 +85,7 @@ test('one an hour, read back, told in the journal; only so many remain', async (
   await running;
 });
 
-test('what is due waits for the store, and that is no failure', async () => {
+test('delays a due backup until the store is ready, without reporting a failure', async () => {
   isReady = false;
   const kept = keeper();
   void kept.run(life.signal);
@@ -96,7 +96,7 @@ test('what is due waits for the store, and that is no failure', async () => {
   expect(told[0]?.type).toBe('backup.saved');
 });
 
-test('while no backup is due, the store is not asked', async () => {
+test('does not query the store while no backup is due', async () => {
   void keeper().run(life.signal);
   await until(() => told.length === 1);
   const before = asked;
@@ -104,7 +104,7 @@ test('while no backup is due, the store is not asked', async () => {
   expect(asked).toBe(before);
 });
 
-test('a failure is told once and tried again, and leaves nothing behind', async () => {
+test('reports a failure once, cleans up and retries', async () => {
   failure = new Error('etcd: no leader');
   const kept = keeper();
   void kept.run(life.signal);
@@ -119,7 +119,7 @@ test('a failure is told once and tried again, and leaves nothing behind', async 
   expect(told[1]?.type).toBe('backup.saved');
 });
 
-test('with a period of 0 none is made by itself, but on demand', async () => {
+test('with an interval of 0, only saves backups on demand', async () => {
   const kept = keeper(0);
   await kept.run(life.signal);
   expect(await kept.list()).toEqual([]);
@@ -129,7 +129,7 @@ test('with a period of 0 none is made by itself, but on demand', async () => {
   expect(await kept.list()).toEqual([]);
 });
 
-test('only one is made at a time, and only what is ours is listed or removed', async () => {
+test('saves one backup at a time, and only lists or removes backup files', async () => {
   const kept = keeper(0);
   const first = kept.save({ signal: life.signal });
   await expect(kept.save({ signal: life.signal })).rejects.toMatchObject({ code: 'Busy' });

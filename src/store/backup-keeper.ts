@@ -1,7 +1,4 @@
-/**
- * The backups that one server keeps on its own disk. The keeper makes them when they are due, reads each one back, and
- * removes old ones.
- */
+/** Manages the backups on a server's own disk: creates them on schedule, verifies each one and prunes old ones. */
 
 import { mkdir, readdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -22,7 +19,10 @@ import {
   outdatedBackups,
 } from './core/backup-retention.ts';
 
-/** A backup in this server's directory. Without header and trailer it cannot be read, and `problem` says why. */
+/**
+ * A backup in this server's directory. If it is unreadable, `header` and `trailer` are unset and `problem` explains
+ * why.
+ */
 export interface StoredBackup {
   readonly name: string;
   readonly path: string;
@@ -65,7 +65,7 @@ export interface BackupKeeperOptions {
   note(event: ClusterEvent, options: { readonly signal: AbortSignal }): Promise<void>;
 }
 
-/** The wait after a failed backup. */
+/** Retry delay after a failed backup. */
 const retryMs = 5 * 60_000;
 /** How often the schedule is checked. */
 const lookMs = 15_000;
@@ -78,9 +78,9 @@ export class BackupKeeper implements Backups {
   readonly #options: BackupKeeperOptions;
   #isSaving = false;
   #streams = 0;
-  /** Whether the event log already has the failure. It gets one line until a backup succeeds again. */
+  /** Whether the failure has been logged as an event. It is logged only once until a backup succeeds. */
   #hasFailed = false;
-  /** When the next backup is due, as long as the directory holds these. */
+  /** Cached due time, valid while the directory contains these files. */
   #due: { readonly names: string; readonly at: number } | undefined;
 
   constructor(options: BackupKeeperOptions) {
@@ -95,7 +95,7 @@ export class BackupKeeper implements Backups {
     while (!signal.aborted) {
       try {
         const isDue = clock.now() >= Math.max(notBefore, await this.#dueAt());
-        // To know this, the server asks the store.
+        // Check readiness last, because it queries the store.
         if (isDue && (await isReady())) await this.save({ signal });
       } catch (error) {
         if (signal.aborted) return;
@@ -106,7 +106,7 @@ export class BackupKeeper implements Backups {
     }
   }
 
-  /** Reads the backups only when there are others than the last time. */
+  /** Rereads the backups only if the list of files has changed. */
   async #dueAt(): Promise<number> {
     const { policy, server } = this.#options;
     const names = (await this.#names()).join();
@@ -248,7 +248,7 @@ export class BackupKeeper implements Backups {
     await this.#note({ v: 1, type: 'backup.failed', at: clock.now(), subject: server, message }, signal);
   }
 
-  /** A backup is still good when the event log cannot be written. */
+  /** Failing to log the event does not fail the backup. */
   async #note(event: ClusterEvent, signal: AbortSignal): Promise<void> {
     try {
       await this.#options.note(event, { signal });

@@ -1,4 +1,4 @@
-/** Turns pages of records into the bytes of a backup file. It reads the store only as fast as the bytes are taken. */
+/** Streams pages of records as a backup file, reading the store only as fast as the output is consumed. */
 import { createHash, type Hash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -16,12 +16,11 @@ import {
 export type BackupOrigin = Omit<BackupHeader, 'revision' | 'compression'>;
 
 /**
- * Level 3 makes 1.8 MB of the records of 250,000 instances. Reading them from etcd takes far longer than compressing
- * them.
+ * Level 3 compresses the records of 250,000 instances to 1.8 MB, in far less time than it takes to read them from etcd.
  */
 const zstdLevel = 3;
 
-/** Throws what reading the pages throws. */
+/** Propagates errors from `pages`. */
 export async function* backupBytes(
   pages: AsyncIterable<RecordPage>,
   origin: BackupOrigin,

@@ -1,4 +1,4 @@
-/** When a replica says that it is current: on a virtual clock, over a store whose reads and watch fail apart. */
+/** Tests replica freshness on a virtual clock, with a store whose reads and watch can fail independently. */
 import { afterEach, expect, test } from 'vitest';
 import { type MemoryBbs, memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
@@ -16,7 +16,7 @@ afterEach(() => {
 
 async function bed() {
   const time = virtualClock();
-  /** The process stands still for so long: time has passed, and no timer has fired. */
+  /** Simulates a process stall, in which time passes but no timers fire. */
   let stalledMs = 0;
   const clock: Clock = { ...time, monotonic: () => time.monotonic() + stalledMs };
   const store = memoryBbs({ clock });
@@ -39,7 +39,7 @@ async function bed() {
   return { time, store, faults, replica, stall, observers };
 }
 
-/** A watch that lives and tells nothing: so is that of a member which hears heartbeats and gets no entries. */
+/** Simulates a live watch that delivers nothing, like a member that receives heartbeats but no log entries. */
 const deafened = (observer: BbsObserver, faults: { readonly watch: boolean }): BbsObserver => ({
   onSnapshot: (snapshot) => observer.onSnapshot(snapshot),
   onChanges: (changes, revision) => faults.watch || observer.onChanges(changes, revision),
@@ -54,7 +54,7 @@ const never = (signal: AbortSignal): Promise<never> =>
 const write = (store: MemoryBbs, key: string): unknown =>
   store.store.commit([{ compare: [], puts: [{ key, value: '{}' }] }], undefined);
 
-test('a quiet store is asked, and the copy stays current', async () => {
+test('stays current while the store is idle', async () => {
   const { time, replica } = await bed();
   for (let turn = 0; turn < 100; turn++) {
     await time.advance(97);
@@ -62,7 +62,7 @@ test('a quiet store is asked, and the copy stays current', async () => {
   }
 });
 
-test('a server that nobody reads from asks nobody, and the first who reads waits for the answer', async () => {
+test('stops polling without readers, and makes the next reader wait for a check', async () => {
   const { time, store, faults, replica } = await bed();
   await time.advance(3_000);
   expect(time.pendingTimers).toBe(0);
@@ -79,7 +79,7 @@ test('a server that nobody reads from asks nobody, and the first who reads waits
   expect(replica.staleReason).toBe('');
 });
 
-test('no quorum answers, though the watch lives: said after a second, taken back by the next answer', async () => {
+test('goes stale after a second without quorum reads, and recovers on the next response', async () => {
   const { time, faults, replica } = await bed();
   faults.reads = true;
   await time.advance(1_000);
@@ -91,7 +91,7 @@ test('no quorum answers, though the watch lives: said after a second, taken back
   expect(replica.staleReason).toBe('');
 });
 
-test('the quorum answers, but its changes do not arrive: said after a second', async () => {
+test('goes stale after a second if reads succeed but changes do not arrive', async () => {
   const { time, store, faults, replica } = await bed();
   faults.watch = true;
   await time.advance(60_000);
@@ -106,7 +106,7 @@ test('the quorum answers, but its changes do not arrive: said after a second', a
   expect(replica.staleReason).toBe('');
 });
 
-test('neighbours that write in the same etcd do not make the copy look old', async () => {
+test('stays current while other applications write to the same etcd', async () => {
   const { time, store, replica } = await bed();
   for (let turn = 0; turn < 100; turn++) {
     write(store, '/neighbour/key');
@@ -116,7 +116,7 @@ test('neighbours that write in the same etcd do not make the copy look old', asy
   expect(store.store.get(markKey)).toBeDefined();
 });
 
-test('a process that stood still says so if it is asked, and is current by the time it should answer', async () => {
+test('is stale after a process stall, and current again once untilCurrent resolves', async () => {
   const { time, store, replica, stall } = await bed();
   write(store, '/skep/v1/domain/a');
   stall(60_000);
@@ -127,7 +127,7 @@ test('a process that stood still says so if it is asked, and is current by the t
   expect(replica.staleReason).toBe('');
 });
 
-test('who waits while the process stands still is not forgotten', async () => {
+test('wakes readers that were waiting during a process stall', async () => {
   const { time, faults, replica, stall } = await bed();
   faults.reads = true;
   await time.advance(1_001);
@@ -139,7 +139,7 @@ test('who waits while the process stands still is not forgotten', async () => {
   expect(replica.staleReason).toBe('');
 });
 
-test('in a fault an answer waits a moment at most, and not at all once the fault is known', async () => {
+test('delays readers only briefly during an outage, and not at all once it is known', async () => {
   const { time, faults, replica } = await bed();
   faults.reads = true;
   await time.advance(1_001);
@@ -150,7 +150,7 @@ test('in a fault an answer waits a moment at most, and not at all once the fault
   await replica.untilCurrent();
 });
 
-test('after a rest, nobody waits for a copy whose watch has been lost for a while', async () => {
+test('does not delay readers if the watch was lost while idle', async () => {
   const { time, faults, replica, observers } = await bed();
   await time.advance(3_000);
   faults.reads = true;
@@ -166,7 +166,7 @@ test('after a rest, nobody waits for a copy whose watch has been lost for a whil
   expect(time.pendingTimers).toBe(0);
 });
 
-test('a store that went back to an older state is not taken for a quiet one', async () => {
+test('detects a store that was rolled back to an older state', async () => {
   const { time, store, replica } = await bed();
   write(store, '/skep/v1/domain/a');
   await time.advance(500);

@@ -1,6 +1,6 @@
 /**
- * Checks twice a second whether this server's copy of the state is current, as long as somebody wants to know. A reader
- * whose check is overdue waits for the next one, because this process may only have been paused.
+ * Checks twice a second whether this server's replica is current, as long as it has readers. If a check is overdue,
+ * readers wait for the next one, because the process may only have been paused.
  */
 import type { Clock, Timer } from '../base/clock.ts';
 import type { Bbs } from './bbs.ts';
@@ -23,7 +23,7 @@ export interface CopyCheckOptions {
   readonly clock: Clock;
   /** The revision of the copy now. 0 while there is no copy. */
   readonly revision: () => number;
-  /** Whether changes should arrive, as far as it is known. */
+  /** Whether the watch is believed to be connected. */
   readonly isFollowing: () => boolean;
   /** Called when the copy has not been current for a while, and when it is current again. */
   readonly onChange: (isCurrent: boolean) => void;
@@ -47,13 +47,13 @@ export class CopyCheck {
     this.#options = options;
   }
 
-  /** False after a rest, until `untilCurrent` has checked. */
+  /** False after an idle period, until `untilCurrent` has checked. */
   get isCurrent(): boolean {
     this.#look();
     return this.#isFresh();
   }
 
-  /** Why the copy may be old. Has no meaning while it is current. */
+  /** Why the replica may be stale. Meaningless while it is current. */
   get problem(): string {
     if (this.#isOtherStore) return 'etcd was restored to an older state: restart the agent on this server';
     return this.#freshness.isBehind
@@ -61,7 +61,7 @@ export class CopyCheck {
       : 'etcd has not responded in the last second';
   }
 
-  /** Resolves when the copy is current, or when this cannot be shown soon. */
+  /** Resolves once the replica is current, or when that cannot be confirmed soon. */
   async untilCurrent(): Promise<void> {
     this.#look();
     while (!this.#isFresh() && this.#turns < patientTurns) {
@@ -69,7 +69,7 @@ export class CopyCheck {
     }
   }
 
-  /** Until the signal aborts. */
+  /** Runs the checks until the signal aborts. */
   run(signal: AbortSignal): void {
     if (signal.aborted) return;
     this.#isRunning = true;
@@ -117,12 +117,12 @@ export class CopyCheck {
     if (this.#freshness.reached(this.#options.revision())) this.#found();
   }
 
-  /** Call this when the watch is lost. The checks then count without a reader, so that the first one need not wait. */
+  /** Call this when the watch is lost. Checks then run even without readers, so that the first reader need not wait. */
   lost(): void {
     this.#look();
   }
 
-  /** Call this when the watch is back. Checks at once if somebody wants to know. */
+  /** Call this when the watch reconnects. Checks immediately unless idle. */
   reconnected(): void {
     if (this.#timer !== undefined) void this.#read(false);
   }
@@ -163,8 +163,8 @@ export class CopyCheck {
   }
 
   /**
-   * Writes a key of Skep. Other programs may use the same etcd: their changes raise its revision but never reach the
-   * copy. A change by Skep does reach it.
+   * Writes a marker key for the replica to catch up to. Other programs sharing etcd raise its revision with changes
+   * that never reach the replica.
    */
   async #mark(signal: AbortSignal): Promise<number> {
     const puts = [{ key: markKey, value: '1' }];

@@ -1,11 +1,11 @@
 /**
- * The port that decides which server runs the brain. Adapters: `etcd/raft-election.ts` for Skep's own etcd,
- * `etcd/lease-election.ts` for an outside etcd, and `memory/`.
+ * The interface for electing the server that runs the brain. Implemented by `etcd/raft-election.ts` for Skep's own
+ * etcd, `etcd/lease-election.ts` for an external etcd, and an in-memory fake.
  */
 import type { Fence } from './bbs.ts';
 
 export interface LeaderTerm {
-  /** Goes with every write of the brain. The store refuses the write as soon as another server leads. */
+  /** Sent with every brain write. The store rejects the write once another server is the leader. */
   readonly fence: Fence;
   /** Aborts when the leadership is lost, or when the candidate has to stop. */
   readonly signal: AbortSignal;

@@ -16,7 +16,7 @@ interface Bed {
   readonly bbs: MemoryBbs;
   readonly clock: VirtualClock;
   readonly replica: Replica;
-  /** `event key-or-reason` of each record of the log. */
+  /** Log entries, formatted as `event key-or-reason`. */
   readonly said: string[];
   write(key: string, value: string): Promise<number>;
 }
@@ -52,7 +52,7 @@ async function started(): Promise<Bed & { readonly touches: Touched[]; readonly 
   return { ...all, touches, ended };
 }
 
-test('a large first snapshot is read in steps, and what changes meanwhile comes after it', async () => {
+test('loads a large first snapshot in steps, then applies the changes made meanwhile', async () => {
   const { replica, clock, bbs, write } = bed();
   const puts = Array.from({ length: 4_500 }, (_, index) => {
     return { compare: [], puts: [{ key: `/skep/v1/domain/d${index}`, value: domainText(`d${index}`) }] };
@@ -73,7 +73,7 @@ test('a large first snapshot is read in steps, and what changes meanwhile comes 
   expect(replica.state.domains.has('late')).toBe(true);
 });
 
-test('loads, follows, and tells its listeners what was touched', async () => {
+test('loads a snapshot, applies changes and notifies listeners of what was touched', async () => {
   const { replica, write, clock, touches } = await started();
   expect(touches).toMatchObject([{ all: true }]);
   await write('/skep/v1/domain/d', domainText('d'));
@@ -82,7 +82,7 @@ test('loads, follows, and tells its listeners what was touched', async () => {
   expect(touches[1]).toMatchObject({ all: false, domains: new Set(['d']) });
 });
 
-test('is undefined, then current, then stale with the reason, then current', async () => {
+test("staleReason is undefined until loaded, then reflects the store's availability", async () => {
   const { bbs, clock, replica } = bed();
   bbs.setAvailable(false);
   const controller = new AbortController();
@@ -102,7 +102,7 @@ test('is undefined, then current, then stale with the reason, then current', asy
   await ended;
 });
 
-test('a snapshot after compaction replaces what was known', async () => {
+test('a snapshot after compaction replaces the state', async () => {
   const { bbs, clock, replica, write, touches } = await started();
   await write('/skep/v1/domain/old', domainText('old'));
   await clock.settle();
@@ -120,7 +120,7 @@ test('a snapshot after compaction replaces what was known', async () => {
   expect(replica.state.revision).toBe(bbs.store.revision);
 });
 
-test('a large snapshot after compaction is read in steps: the old state is served, and said to be old, meanwhile', async () => {
+test('serves the old state as stale while reloading a large snapshot after compaction', async () => {
   const { bbs, clock, replica, write, touches } = await started();
   await write('/skep/v1/domain/old', domainText('old'));
   await clock.settle();
@@ -141,7 +141,7 @@ test('a large snapshot after compaction is read in steps: the old state is serve
   expect([...state.domains.keys()]).toEqual(['old']);
   expect(replica.staleReason).toContain('is reloading the cluster state');
   expect(touches).toHaveLength(2);
-  // Each step ends with a timer, so that the server comes to its other work.
+  // Each step ends with a timer, to yield to the server's other work.
   expect(clock.pendingTimers).toBe(before + 1);
   await clock.advance(10);
   await replica.waitFor(last, 1_000, forever);
@@ -149,7 +149,7 @@ test('a large snapshot after compaction is read in steps: the old state is serve
   expect(touches.map(({ all }) => all)).toEqual([true, false, true, false]);
 });
 
-test('waiting for a revision ends when it has come', async () => {
+test('waitFor resolves once the revision is reached', async () => {
   const { replica, write, clock } = await started();
   const before = clock.pendingTimers;
   const revision = await write('/skep/v1/domain/d', domainText('d'));
@@ -160,7 +160,7 @@ test('waiting for a revision ends when it has come', async () => {
   expect(clock.pendingTimers).toBe(before);
 });
 
-test('waiting in vain ends with the reason, at the deadline', async () => {
+test('waitFor times out with the reason for the delay', async () => {
   const { replica, bbs, clock } = await started();
   bbs.setAvailable(false);
   const late = expect(replica.waitFor(99, 1_000, forever)).rejects.toMatchObject({
@@ -173,7 +173,7 @@ test('waiting in vain ends with the reason, at the deadline', async () => {
   await late;
 });
 
-test('waiting ends with the reason of its signal', async () => {
+test('waitFor rejects with the abort reason', async () => {
   const { replica } = await started();
   const controller = new AbortController();
   const waiting = expect(replica.waitFor(99, 1_000, controller.signal)).rejects.toThrow('went away');
@@ -181,7 +181,7 @@ test('waiting ends with the reason of its signal', async () => {
   await waiting;
 });
 
-test('a listener that throws is logged and does not keep the news from the next; one that left hears nothing', async () => {
+test('logs a throwing listener, still notifies the others, and honours unsubscribe', async () => {
   const { replica, write, clock, said } = await started();
   const heard: string[] = [];
   replica.subscribe(() => {
@@ -197,7 +197,7 @@ test('a listener that throws is logged and does not keep the news from the next;
   expect(said).toEqual(['store.listener_failed broken listener', 'store.listener_failed broken listener']);
 });
 
-test('a corrupt record is logged once, and the rest goes on', async () => {
+test('logs a corrupt record once and keeps applying other changes', async () => {
   const { replica, write, clock, said } = await started();
   await write('/skep/v1/desired/web', '{');
   await write('/skep/v1/domain/a', domainText('a'));

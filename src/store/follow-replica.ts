@@ -32,7 +32,7 @@ interface Waiter {
   readonly resolve: () => void;
 }
 
-/** Why the state may be old although the watch is back. */
+/** The stale reason while a snapshot is reloading. */
 const isReading =
   'this server is reloading the cluster state, because it was disconnected for longer than etcd keeps its history';
 
@@ -125,8 +125,8 @@ class FollowReplica implements Replica {
   }
 
   /**
-   * Reads the snapshot in steps, because 450,000 records take four seconds and the process must answer meanwhile. Until
-   * the last step the old state stays. A later snapshot replaces this one.
+   * Loads the snapshot in steps to stay responsive, because 450,000 records take four seconds. The old state is served
+   * until the last step. A newer snapshot supersedes this one.
    */
   #load(snapshot: Snapshot, signal: AbortSignal): void {
     const early: Early[] = [];

@@ -25,11 +25,11 @@ export interface CandidateOptions {
 
 /** The permission to take the leadership now. */
 export interface Right {
-  /** The record that is replaced. It must be unchanged at the commit. */
+  /** The record to replace. It must be unchanged at commit time. */
   readonly over: StoredRecord | undefined;
-  /** Raft's term. 0 with an outside etcd. */
+  /** The Raft term, or 0 with an external etcd. */
   readonly raftTerm: number;
-  /** How long the record stays after the leader has gone silent. */
+  /** How long the record outlives an unresponsive leader. */
   readonly leaseMs: number;
   /** True while it is certain that no other server has taken the record. Then the record is read less often. */
   readonly isCertain?: () => boolean;
@@ -39,15 +39,15 @@ export interface Right {
 
 /** Decides when a candidate may take the leadership. */
 export interface Rule {
-  /** Waits until the next try. */
+  /** Waits until the next attempt. */
   wait(signal: AbortSignal): Promise<unknown>;
-  /** Undefined: not now. An error means that it cannot be known now. */
+  /** Returns undefined if the candidate must not claim now. Throws if that cannot be determined. */
   mayClaim(signal: AbortSignal): Promise<Right | undefined>;
 }
 
 type Lead = (term: LeaderTerm) => Promise<void>;
 
-/** Takes the leadership and leads, again and again, until the signal aborts. Errors of the store are never thrown. */
+/** Repeatedly claims leadership and runs `lead` until the signal aborts. Never throws store errors. */
 export async function campaignBy(
   rule: Rule,
   options: CandidateOptions,
@@ -67,7 +67,7 @@ export async function campaignBy(
   }
 }
 
-/** The waits before a brain that fails at once is started again. */
+/** Backoff before restarting a brain that exited or failed. */
 const leadBackoff = { firstMs: 200, maxMs: 10_000 };
 
 interface Claim {
@@ -101,7 +101,7 @@ async function claimBy(
   const compare = [{ key: leaderKey, revision: right.over?.revision ?? 0 }];
   const puts = [{ key: leaderKey, value: encode('leader', leader), leaseId }];
 
-  // If the answer is lost, the record may exist. Nobody extends its lease, and the next claim replaces it.
+  // If the response is lost, the record may exist. Its lease is never renewed, and the next claim replaces it.
   const [outcome] = await bbs.commit([{ compare, puts }], { signal });
   if (outcome?.committed) {
     log.info('election.won', { server, raftTerm: right.raftTerm, revision: outcome.revision });
@@ -154,8 +154,8 @@ async function runLead(lead: Lead, term: LeaderTerm, { log }: CandidateOptions):
 }
 
 /**
- * Waits until `lead` has returned. If the brain does not stop, this candidate does not lead again, because two brains
- * at once would be worse. It logs this every few seconds. Only the end of the agent does not wait.
+ * Waits for `lead` to return, logging every few seconds. A hung brain blocks this candidate from leading again, because
+ * two brains would be worse. Only agent shutdown ends the wait.
  */
 async function untilReturned(
   leading: Promise<void>,
@@ -181,9 +181,9 @@ function aborted(signal: AbortSignal): Promise<void> {
 }
 
 /**
- * Extends the lease at every third of its length, in whole seconds. Returns why the lease no longer holds. A late answer
- * counts too, so the next request does not cancel the one before. After a pause of this process the timers run before
- * answers are read, so silence counts only when it is found twice.
+ * Renews the lease every third of its TTL, in whole seconds, and returns why it was lost. Late responses still count,
+ * so requests may overlap. After a process pause, timers fire before responses are read, so a timeout must be seen
+ * twice.
  */
 async function keepLease(
   claim: Claim,
@@ -214,7 +214,7 @@ async function keepLease(
   return signal.aborted ? undefined : 'its leadership lease expired';
 }
 
-/** Returns when the leader's record has changed. Without an answer from the store it keeps waiting. */
+/** Resolves when the leader record changes. Keeps waiting if the store does not respond. */
 async function watchKey(
   { fence, right }: Claim,
   { bbs, clock, log }: CandidateOptions,
@@ -236,7 +236,7 @@ async function watchKey(
   return undefined;
 }
 
-/** Reads the leader's record. Throws `Unavailable` when no majority answers within a second. */
+/** Reads the leader record. Throws `Unavailable` if no quorum responds within a second. */
 export async function readLeader(
   bbs: Bbs,
   clock: Clock,
@@ -263,7 +263,7 @@ async function release(leaseId: string, { bbs, clock, log }: CandidateOptions): 
       bbs.revokeLease(leaseId, { signal }),
     );
   } catch (error) {
-    // The lease then ends by itself, and the next leader starts that much later.
+    // The lease will expire instead, which only delays the next leader.
     log.debug('election.not_released', { reason: messageOf(error) });
   }
 }

@@ -1,7 +1,7 @@
-/** The port to the members of etcd's cluster: their list, changes to it, and their health. */
+/** The interface for listing, changing and monitoring etcd's members. */
 
 export interface EtcdMetrics {
-  /** Why it does not serve. '' when it does. */
+  /** Why it is not serving. Empty if it is healthy. */
   readonly unhealthy: string;
   readonly version: string;
   readonly hasLeader: boolean;
@@ -9,9 +9,9 @@ export interface EtcdMetrics {
   /** Bytes that are in use. A defragmentation returns the rest to the disk. */
   readonly dbBytesInUse: number;
   readonly quotaBytes: number;
-  /** 99 of 100 syncs of its log took at most this long, since it started. Undefined: too few syncs. */
+  /** p99 WAL fsync latency since startup. Undefined with too few samples. */
   readonly fsyncP99Ms: number | undefined;
-  /** The same for commits to its database. */
+  /** p99 latency of database commits. */
   readonly commitP99Ms: number | undefined;
   /** `NOSPACE`, `CORRUPT`. */
   readonly alarms: readonly string[];
@@ -27,7 +27,7 @@ export interface Member {
   readonly learner: boolean;
 }
 
-/** `maxAgeMs`: an answer that is at most this old may be returned. 0 or absent: always asks. */
+/** `maxAgeMs` allows a cached result up to this age. It defaults to 0, which always queries. */
 export interface Asking {
   readonly signal: AbortSignal;
   readonly maxAgeMs?: number;
@@ -46,20 +46,18 @@ export interface Members {
    * `InvalidRequest` above seven servers, `Busy` while another learner catches up.
    */
   add(server: string, peerUrl: string, options: { readonly signal: AbortSignal }): Promise<string>;
-  /**
-   * Makes a learner a voter. This is no error when it already is one. Throws `Unavailable` while it has not caught up.
-   */
+  /** Promotes a learner to a voter. Idempotent. Throws `Unavailable` until the learner has caught up. */
   promote(server: string, options: { readonly signal: AbortSignal }): Promise<void>;
   /**
    * Removes a member by server name, or by peer URL if it never started and has no name. Throws `ResourceNotFound` if
    * there is none.
    */
   remove(server: string, options: { readonly signal: AbortSignal }): Promise<void>;
-  /** Gives Raft's leadership from one voter to another, both by server name. Throws `Unavailable` when it fails. */
+  /** Transfers Raft leadership between voters, identified by server name. Throws `Unavailable` on failure. */
   handOver(from: string, to: string, options: { readonly signal: AbortSignal }): Promise<void>;
   /**
-   * Makes a member return free space in its database to the disk, and ends its alarm about missing space. The member
-   * does not answer for some seconds for each gibibyte.
+   * Reclaims free space in a member's database and clears its NOSPACE alarm. The member is unresponsive for a few
+   * seconds per GiB.
    */
   defragment(server: string, options: { readonly signal: AbortSignal }): Promise<Defragmented>;
 }
@@ -78,11 +76,11 @@ export interface MemberStatus {
   readonly raftTerm: number;
   readonly learner: boolean;
   readonly dbSizeBytes: number;
-  /** How much of its log is committed. The difference to the highest member is its lag. */
+  /** The committed Raft index. Its lag is the difference from the highest member's index. */
   readonly raftIndex: number;
   /**
-   * False: the member answers, but no majority answers through it. It may be cut off from the others, and its vote does
-   * not count. Absent: not checked.
+   * False if the member responds but cannot serve a quorum read. It may be partitioned, so its vote is not counted.
+   * Unset if not checked.
    */
   readonly keepsUp?: boolean;
   /** A member has used up its quota, so all of them refuse writes. */

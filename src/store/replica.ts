@@ -10,19 +10,18 @@ export type ReplicaListener = (touched: Touched, state: ClusterState) => void;
 export interface Replica {
   readonly state: ClusterState;
   /**
-   * Undefined until the first snapshot. Then '' while the copy shows everything that was committed a second ago,
-   * otherwise why it may be old. Await `untilCurrent` before you read the state, and read this when you answer.
+   * Undefined until the first snapshot. Then empty if the replica is at most a second behind, or else why it may be
+   * stale. Await `untilCurrent` before reading the state, and check this when responding.
    */
   readonly staleReason: string | undefined;
   /**
-   * Resolves when the copy is current, or after about a second when it does not become current. Resolves at once when
-   * it has been old for longer. Await it before an answer, so that a short pause of this process is not reported as a
-   * fault.
+   * Resolves when the replica is current, after about a second if it stays stale, or immediately if it has been stale
+   * for longer. Await it before responding, so that a brief process pause is not reported as a fault.
    */
   untilCurrent(): Promise<void>;
   /**
-   * Calls the listener after every batch of changes, in order. The listener must not throw. Returns a function that
-   * ends this.
+   * Calls the listener after every batch of changes, in order. The listener must not throw. Returns an unsubscribe
+   * function.
    */
   subscribe(listener: ReplicaListener): () => void;
   /** Resolves when the copy has reached `revision` (0: the first snapshot). Throws `Unavailable` after `deadlineMs`. */

@@ -22,10 +22,10 @@ export interface RestoreOptions {
   readonly server: string;
   /** Present when all hosts of the backup are lost. */
   readonly move?: Move | undefined;
-  /** The last word on each record of the backup. Undefined: the new store does not get it. */
+  /** A final transform for each record in the backup. Returning undefined drops the record. */
   readonly admit?: ((put: Put) => Put | undefined) | undefined;
   readonly signal: AbortSignal;
-  /** Called after each portion with the number of records written so far. */
+  /** Called after each batch with the number of records written so far. */
   onProgress?(records: number): void;
 }
 
@@ -36,7 +36,7 @@ const mutationMaxChars = 200_000;
 const portionRecords = 20_000;
 
 export interface RestoredRecords {
-  /** Records of the backup that are in the new store. Some of them were renewed. */
+  /** Number of backup records in the new store, including regenerated ones. */
   readonly records: number;
   /** How many records were left out on purpose, by kind. */
   readonly leftOut: Readonly<Record<string, number>>;

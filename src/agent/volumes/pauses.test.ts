@@ -65,14 +65,14 @@ async function fixture() {
 
 const never = () => new Promise(() => undefined);
 
-test('all containers of the volume pause, and continue also when the work fails', async () => {
+test('pauses all containers of the volume and resumes them even if the work fails', async () => {
   const { paused, during } = await fixture();
   expect(await during(async () => paused())).toEqual(['c1', 'c2']);
   expect(await during(() => Promise.reject(new Error('full')))).toBe('full');
   expect(paused()).toEqual([]);
 });
 
-test('at the limit they continue, although the work hangs and the engine fails once', async () => {
+test('resumes containers at the limit, even if the work hangs and the first unpause fails', async () => {
   const { clock, runtime, paused, during } = await fixture();
   void during(never);
   runtime.failNext('unpause', new SkepError('Unavailable', 'away'));
@@ -82,7 +82,7 @@ test('at the limit they continue, although the work hangs and the engine fails o
   expect(paused()).toEqual([]);
 });
 
-test('the next agent continues what a dead one paused, but not what an operator did', async () => {
+test('a new agent resumes containers paused by a crashed agent, but not those paused by an operator', async () => {
   const { clock, runtime, agent, paused, during } = await fixture();
   runtime.setPaused('c2', true);
   void during(never, 3_600_000);
@@ -93,7 +93,7 @@ test('the next agent continues what a dead one paused, but not what an operator 
   expect(paused()).toEqual(['c2']);
 });
 
-test('the watchdog ends the pause of a dead agent, and then runs the command after the backup', async () => {
+test("the watchdog ends a crashed agent's pause, then runs the post-backup command", async () => {
   const { clock, signal, runtime, paused, during, duties } = await fixture();
   await during(async () => undefined);
   expect(duties.size).toBe(0);
@@ -110,7 +110,7 @@ test('the watchdog ends the pause of a dead agent, and then runs the command aft
   expect([paused(), exec.mock.calls]).toMatchObject([[], [['c1', { args: ['sh', '-c', 'unlock'] }]]]);
 });
 
-test('a pause and a copy of files wait for each other, and a start waits for no copy', async () => {
+test('a pause and a file copy wait for each other, but a start does not wait for a copy', async () => {
   const { clock, signal, volumes, paused, during } = await fixture();
   const copy = <T>(work: () => Promise<T>) => volumes.leases.whileCopying(['v1'], signal, work);
   void copy(() => clock.sleep(20_000, signal));
@@ -128,7 +128,7 @@ test('a pause and a copy of files wait for each other, and a start waits for no 
   expect(await refused).toContain("'skep cp' has been running");
 });
 
-test('a container that the engine has locked holds no other beyond the limit, and the true time is told', async () => {
+test('a container locked by the engine does not keep others paused, and the actual pause time is reported', async () => {
   const { clock, signal, runtime, volumes, paused } = await fixture();
   const pause = runtime.pause.bind(runtime);
   runtime.pause = (id, options) =>
@@ -157,7 +157,7 @@ test('a slow disk neither counts as paused time nor starts a pause after the lim
   expect([await late, pause.mock.calls]).toEqual(['the pause reached its limit of 2 s', []]);
 });
 
-test('work during which a container ran does not count', async () => {
+test('fails if a container ran during the work', async () => {
   const { runtime, during, volumes, signal } = await fixture();
   expect(await during(async () => runtime.setPaused('c1', false))).toContain(
     'unpaused while the volume was being copied',
@@ -165,7 +165,7 @@ test('work during which a container ran does not count', async () => {
   await expect(volumes.whileStopped('v1', signal, never)).rejects.toThrow('still in use');
 });
 
-test('neither a check nor the start timeout counts the pause', async () => {
+test('health checks and the start timeout ignore the pause', async () => {
   const { clock, runtime, volumes, signal, paused, during } = await fixture();
   const prober = {
     probe: async () => (paused().length > 0 ? { ok: false, output: 'silent' } : { ok: true }) as never,
@@ -191,7 +191,7 @@ test('neither a check nor the start timeout counts the pause', async () => {
   expect([...seen]).toEqual(['starting', 'healthy']);
 });
 
-test('a slow engine is told to unpause early enough to meet the limit', async () => {
+test('unpauses early enough to meet the limit when the engine is slow', async () => {
   const { clock, signal, runtime, paused, during } = await fixture();
   for (const name of ['pause', 'unpause'] as const) {
     const call = runtime[name].bind(runtime);
@@ -220,7 +220,7 @@ test.each([0, 8_000, 31_000])(
   },
 );
 
-test('work does not count if the agent stalled past the limit, when the watchdog may have ended the pause', async () => {
+test('fails if the agent stalled past the limit, because the watchdog may have ended the pause', async () => {
   const { clock, during } = await fixture();
   const stall = async () => void vi.spyOn(clock, 'monotonic').mockReturnValue(clock.monotonic() + 9_000);
   expect(await during(stall)).toBe('the pause reached its limit of 5 s');

@@ -1,4 +1,4 @@
-/** Pauses containers for a moment, so that a copy of their volume is whole. They always continue, also without the agent. */
+/** Briefly pauses containers to get a consistent copy of their volume. They always resume, even if the agent dies. */
 import { type Clock, pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
@@ -7,15 +7,15 @@ import type { VolumeDirectories } from './directories.ts';
 import type { Watchdog } from './watchdog.ts';
 
 const retryMs = 1_000;
-/** The most of the limit that is set aside for unpausing. */
+/** The maximum fraction of the limit reserved for unpausing. */
 const unpauseShareMax = 0.25;
 /** An engine that recovers from a hang may still carry out a pause that has timed out. */
 const backlogMs = 3_000;
-/** A command waits as long as the highest pause limit, that of a backup. */
+/** A command waits for up to the highest pause limit, which is that of a backup. */
 const commandWait = { everyMs: 100, maxMs: 3_600_000 };
-/** An answer of the engine that is this old may still show a pause that is over. */
+/** How long an engine response may still report a pause that has ended. */
 const echoMs = 2_000;
-/** A container must continue also when the agent is about to stop. Each call of the engine has its own deadline. */
+/** Never aborts: containers must resume even during agent shutdown. Each engine call has its own deadline. */
 const always = new AbortController().signal;
 
 interface Options {
@@ -36,14 +36,14 @@ export interface Paused<T> {
   readonly result: T;
   /** The work saw every write before this time, in ms since 1970. */
   readonly at: number;
-  /** 0: no container ran. */
+  /** 0 if no container was running. */
   readonly pausedMs: number;
 }
 
 export const pidsOf = (containers: readonly Container[]): number[] => containers.map(({ pid }) => pid);
 
 export class PauseTooLong extends SkepError {
-  /** More than the limit, when the engine was slow to continue a container. */
+  /** Exceeds the limit if the engine was slow to resume a container. */
   readonly pausedMs: number;
 
   constructor(limitMs: number, pausedMs: number) {
@@ -52,7 +52,7 @@ export class PauseTooLong extends SkepError {
   }
 }
 
-/** By the monotonic clock. */
+/** Pause times, measured with the monotonic clock. */
 interface Times {
   readonly totalMs: number;
   readonly since?: number;
@@ -102,7 +102,7 @@ export class Pauses {
     );
   }
 
-  /** The container as the rest of the cell should see it. A pause by the cell takes no instance out of service. */
+  /** Hides the cell's own pauses from the rest of the agent, so that they do not take an instance out of service. */
   hide(container: Container): Container {
     const times = this.#times.get(container.id);
     const isOurs = times && this.#options.clock.monotonic() - (times.endedAt ?? Infinity) < echoMs;
@@ -114,7 +114,10 @@ export class Pauses {
       if (since === undefined && !containers.some((container) => container.id === id)) this.#times.delete(id);
   }
 
-  /** At the limit the containers continue at once, and the signal of the work aborts. This throws when the work has ended. */
+  /**
+   * Runs `work` with the containers paused. At the limit, resumes them immediately, aborts the work's signal and throws
+   * once the work has ended.
+   */
   async during<T>(
     running: () => Promise<readonly Container[]>,
     { limitMs, signal }: PauseLimit,
@@ -124,7 +127,7 @@ export class Pauses {
     await this.#recovered;
     const containers = await running();
     if (containers.length === 0) return { at: clock.now(), result: await work(signal, []), pausedMs: 0 };
-    // What an operator has paused stays paused.
+    // Containers paused by an operator stay paused.
     const ours = containers
       .filter(({ id, isPaused }) => isPaused !== true || this.isPausing(id))
       .map(({ id }) => id);
@@ -144,7 +147,7 @@ export class Pauses {
     const timers = [clock.after(limitMs, expire)];
     const pausing = ours.map((id) => ({ id, paused: this.#pause(id, within) }));
 
-    // Each resumes by itself, so one that the engine has locked holds up no other.
+    // Containers resume independently, so one that the engine has locked does not block the others.
     let resuming: Promise<number> | undefined;
     const resume = () =>
       (resuming ??= Promise.all(pausing.map(({ id, paused }) => this.#endPause(id, paused))).then((all) =>
@@ -178,7 +181,10 @@ export class Pauses {
     }
   }
 
-  /** Returns when it asked the engine. That call is never cancelled, or it might take effect after the unpause. */
+  /**
+   * Returns the time of the engine call. The call is never cancelled, because it could then take effect after the
+   * unpause.
+   */
   async #pause(id: string, signal: AbortSignal): Promise<number> {
     const { runtime, folders, clock } = this.#options;
     this.#begin(id);
@@ -190,7 +196,7 @@ export class Pauses {
     return askedAt;
   }
 
-  /** Returns how long the container was paused at most. */
+  /** Resumes the container and returns an upper bound on its pause time. */
   async #endPause(id: string, paused: Promise<number>): Promise<number> {
     const { runtime, clock, signal } = this.#options;
 
@@ -209,12 +215,12 @@ export class Pauses {
     const isInDoubt =
       call.status === 'rejected' && call.reason instanceof SkepError && call.reason.code === 'Unavailable';
 
-    // None of the early calls may be left to end the next pause.
+    // Wait for the early unpause calls too, so that they cannot end the next pause.
     const [resumedAt] = await Promise.all([this.#resume(id, { isInDoubt }), ...early]);
     return call.status === 'fulfilled' ? resumedAt - call.value : 0;
   }
 
-  /** The engine continues a container that it must stop. That one may have written during the work. */
+  /** The engine unpauses a container in order to stop it, so the container may have written during the work. */
   async #requireStillPaused(containers: readonly Container[], signal: AbortSignal): Promise<void> {
     const now = await Promise.all(containers.map(({ id }) => this.#options.runtime.inspect(id, { signal })));
     if (now.every((container) => container?.isPaused === true)) return;
@@ -234,7 +240,7 @@ export class Pauses {
     await Promise.all(ids.map((id) => this.#resume(id)));
   }
 
-  /** Returns when the container resumed. Never throws: after a failure it keeps trying in the background. */
+  /** Returns the time at which the container resumed. Never throws: after a failure, it retries in the background. */
   async #resume(id: string, { isFirst = true, isInDoubt = false } = {}): Promise<number> {
     const { runtime, folders, clock, log, signal } = this.#options;
     let resumedAt: number | undefined;

@@ -1,12 +1,13 @@
-/** Under Docker's `userns-remap`, the files of a volume have the ids that the users of containers have on the host. */
+/** With Docker's `userns-remap`, volume files are owned by the host IDs that container users are mapped to. */
 import { SkepError } from '../../base/core/errors.ts';
 import { isRemapped, type Owner, ownerText } from '../core/isolation.ts';
 import type { HostPaths } from './host-paths.ts';
 import { onDisk } from './open.ts';
 
 /**
- * Gives an empty volume to root of the containers, and refuses data with the owners of another host.
- * @param root who that is on this host. Undefined: the engine remaps nobody
+ * Makes the remapped root the owner of an empty volume, and rejects data whose owner does not match this host's
+ * mapping.
+ * @param root the host IDs of container root, or undefined if remapping is off
  */
 export async function requireOwners(
   paths: HostPaths,

@@ -1,4 +1,4 @@
-/** The store is restored to a time before a service with a volume was replaced. */
+/** Tests restoring the store to a point before a service with a volume was replaced. */
 import { expect, test } from 'vitest';
 import { buildTask } from '../../../test/kit/builders.ts';
 import { cell } from '../../../test/kit/cells/cell-requests.ts';
@@ -10,7 +10,7 @@ import { restoredKey, taskKey } from '../../store/core/keys.ts';
 const old = buildDb({ image: 'db:17.4' });
 const newer = buildDb({ image: 'db:17.5', generation: 2 });
 
-/** @param lost what ran after the backup */
+/** @param lost the definition that ran after the backup */
 async function restoredAfter(lost = newer, { isGone = false } = {}) {
   const world = await volumeWorld();
   const { clock, runtime, server } = world;
@@ -22,7 +22,7 @@ async function restoredAfter(lost = newer, { isGone = false } = {}) {
   await world.claim('i2', lost);
   await runs();
   const at = clock.now();
-  // A reboot ends the container, so only the disk knows what wrote last.
+  // A reboot ends the container, so only the disk records which image wrote last.
   if (isGone) runtime.exit('c2', 137);
   if (isGone) await clock.advance(100);
   await world.put(restoredKey, { v: 1, from: 'backup', at, asOf, revision: 1, keepUntil: at + 600_000 });
@@ -38,19 +38,22 @@ async function restoredAfter(lost = newer, { isGone = false } = {}) {
   };
 }
 
-test.each([false, true])('the older image never starts by itself (container gone: %s)', async (isGone) => {
-  const world = await restoredAfter(newer, { isGone });
-  await world.clock.advance(120_000);
-  expect(world.running()).toEqual(isGone ? [] : ['i2 db:17.5']);
-  expect(world.problems()).toMatchObject([
-    { severity: 'error', hint: expect.stringContaining('skep update db --image db:17.5') },
-  ]);
-  await world.clock.advance(600_000);
-  expect(world.running()).toEqual([]);
-  expect(world.waitsFor()).toContain('skep update db --image db:17.5');
-});
+test.each([false, true])(
+  'never starts the older image automatically (container gone: %s)',
+  async (isGone) => {
+    const world = await restoredAfter(newer, { isGone });
+    await world.clock.advance(120_000);
+    expect(world.running()).toEqual(isGone ? [] : ['i2 db:17.5']);
+    expect(world.problems()).toMatchObject([
+      { severity: 'error', hint: expect.stringContaining('skep update db --image db:17.5') },
+    ]);
+    await world.clock.advance(600_000);
+    expect(world.running()).toEqual([]);
+    expect(world.waitsFor()).toContain('skep update db --image db:17.5');
+  },
+);
 
-test('the repeated update frees the volume, and a rollback of it does not start the older image', async () => {
+test('repeating the update unblocks the volume, and rolling it back does not start the older image', async () => {
   const world = await restoredAfter();
   await world.clock.advance(60_000);
   await world.claim('i4', { ...newer, generation: 7 });
@@ -64,7 +67,7 @@ test('the repeated update frees the volume, and a rollback of it does not start 
 test.each([
   ['a restart', old],
   ['an update that kept the image', { ...old, generation: 2 }],
-])('after %s the service returns by itself', async (_name, lost) => {
+])('the service recovers automatically after %s', async (_name, lost) => {
   const world = await restoredAfter(lost);
   await world.runs();
   expect([world.running(), world.problems()]).toEqual([['i3 db:17.4'], []]);
@@ -79,7 +82,7 @@ test('a task with the older image does not get the volume', async () => {
   expect(reason()).toContain('db:17.5');
 });
 
-test('the older image may start on data from a backup, and in an LRP that somebody has created again', async () => {
+test('allows the older image on data restored from a backup, and in a recreated LRP', async () => {
   const world = await restoredAfter(newer, { isGone: true });
   await world.clock.advance(60_000);
   await world.onDisk('s9', 2);

@@ -1,4 +1,4 @@
-/** test/sim/volumes.test.ts has the cases with an update. */
+/** See test/sim/volumes.test.ts for the cases that involve an update. */
 import { expect, test } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { fakeVolumeDirectories } from '../../../test/kit/volumes/fake-volume-directories.ts';
@@ -33,7 +33,7 @@ async function prepared() {
   return { clock, folders, snapshots, draft };
 }
 
-test('a draft becomes the snapshot, with the last writes, and stays', async () => {
+test('turns a draft into a retained snapshot that includes the latest writes', async () => {
   const { clock, folders, snapshots, draft } = await prepared();
   folders.sets.get(record.data)?.files.set('rows', 'last');
   expect(await snapshots.take(record, signal)).toMatchObject({ id: draft });
@@ -44,7 +44,7 @@ test('a draft becomes the snapshot, with the last writes, and stays', async () =
   });
 });
 
-test('a draft goes when its update does not come', async () => {
+test('removes a draft if its update never starts', async () => {
   const { clock, folders, snapshots, draft } = await prepared();
   await clock.advance(2);
   expect([...folders.sets.keys()]).toEqual([record.data]);

@@ -1,6 +1,6 @@
 /**
- * Makes the snapshots that updates keep. The cell clones a volume while the old instance still runs. After its stop only
- * the changes are left to clone.
+ * Takes the snapshots that updates keep. The cell clones a volume while the old instance is still running, so only the
+ * changes remain to be cloned after it stops.
  */
 import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
 import { type Clock, pause } from '../../base/clock.ts';
@@ -12,9 +12,9 @@ import type { CellVolumes } from './cell-volumes.ts';
 import type { LocalCopy } from './directories.ts';
 import { pidsOf } from './pauses.ts';
 
-/** Other users of the volume are paused for a snapshot, at most for so long. */
+/** The longest that other users of the volume are paused for a snapshot. */
 export const snapshotPauseMs = 30_000;
-/** A draft holds the blocks that are overwritten, so it goes when its update does not come. */
+/** A draft retains overwritten blocks, so it is removed if no update uses it within this time. */
 export const draftKeptMs = 3_600_000;
 
 interface Cell {
@@ -25,29 +25,32 @@ interface Cell {
   readonly signal: AbortSignal;
 }
 
-/** An incomplete set. The cell removes one that a crash leaves behind. */
+/** An incomplete data set. The cell removes any that a crash leaves behind. */
 interface Draft {
   readonly id: string;
   readonly copy: LocalCopy;
 }
 
 interface Waiting {
-  /** Undefined: it has failed. */
+  /** Resolves to undefined if the draft failed. */
   readonly draft: Promise<Draft | undefined>;
-  /** Aborts when an update has taken it. */
+  /** Aborts when an update claims the draft. */
   readonly taken: AbortController;
 }
 
 export class UpdateSnapshots {
   readonly #cell: Cell;
-  /** By the set of which they are snapshots. */
+  /** Keyed by the ID of the source data set. */
   readonly #waiting = new Map<string, Waiting>();
 
   constructor(cell: Cell) {
     this.#cell = cell;
   }
 
-  /** Begins the snapshot that a start will take, or brings it up to date. After a failure, that start does all the work. */
+  /**
+   * Creates or refreshes a draft of the snapshot that the next start will take. If this fails, the start takes the
+   * snapshot from scratch.
+   */
   async prepare(record: AssignedVolume, signal: AbortSignal): Promise<void> {
     const before = this.#claim(record);
     const draft = before.then((previous) => this.#catchUp(record, previous, signal));
@@ -58,7 +61,7 @@ export class UpdateSnapshots {
     signal.throwIfAborted();
   }
 
-  /** The caller holds the volume's turn. `at`: the snapshot has every write before this time. */
+  /** The caller must hold the volume's lock. The snapshot includes every write before `at`. */
   async take(record: AssignedVolume, signal: AbortSignal): Promise<{ id: string; at: number }> {
     const { volumes } = this.#cell;
     const running = () => volumes.mounting(record.volumeId, signal);

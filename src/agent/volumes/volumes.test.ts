@@ -1,4 +1,4 @@
-/** What a cell does with volumes, together with the server's side of its link. */
+/** Tests a cell's volume handling together with the server side of its link. */
 
 import { describe, expect, test } from 'vitest';
 import { buildTask } from '../../../test/kit/builders.ts';
@@ -30,14 +30,14 @@ async function expectWait(world: World, words: string): Promise<void> {
   expect(world.actual()).toMatchObject({ state: 'CLAIMED', crashCount: 0 });
 }
 
-test('a new volume is made once, and the store knows that before a container starts', async () => {
+test('creates a new volume once and records that in the store before a container starts', async () => {
   const world = await runningDb();
   expect(world.volume()?.isNew).toBeUndefined();
   expect(world.folders.sets.get('s1')?.label).toMatchObject({ epoch: 1, isComplete: true, hasCounted: true });
   expect(sources(world)).toEqual(['/fake/volumes/s1/data']);
 });
 
-describe('an instance waits, and no empty volume is made', () => {
+describe('an instance waits instead of getting an empty volume', () => {
   const cases: [string, (world: World) => Promise<unknown>, string][] = [
     ['the directory is missing', (w) => w.putVolume(), 'is missing'],
     [
@@ -73,7 +73,7 @@ describe('an instance waits, and no empty volume is made', () => {
   });
 });
 
-test('without a majority a crashed container restarts, but after a reboot it waits', async () => {
+test('without quorum, a container restarts after a crash but waits after a reboot', async () => {
   const world = await runningDb();
   const { runtime, server } = world;
   server.bbs.setAvailable(false);
@@ -85,7 +85,7 @@ test('without a majority a crashed container restarts, but after a reboot it wai
   expect(runtime.running()).toEqual([]);
 });
 
-test('a replacement waits for the container before it, which no server assigns any more', async () => {
+test('a replacement waits for the previous, now unassigned container to stop', async () => {
   const world = await runningDb();
   world.runtime.failNext('stop', new SkepError('Busy', 'slow'));
   await world.claim('i2');
@@ -94,7 +94,7 @@ test('a replacement waits for the container before it, which no server assigns a
   expect(world.runtime.calls.indexOf('stop c1')).toBeLessThan(world.runtime.calls.indexOf('create c2'));
 });
 
-test('a container whose set no longer counts is stopped, and only a discard deletes the set', async () => {
+test('stops a container whose set is no longer active, and deletes the set only on a discard', async () => {
   const world = await runningDb();
   const { folders, server } = world;
   const aside = { id: 's1', kind: 'aside', cellId: cell, epoch: 1, at: 0 } as const;
@@ -110,7 +110,7 @@ test('a container whose set no longer counts is stopped, and only a discard dele
   expect([...folders.sets.keys()]).toEqual([]);
 });
 
-test('a copy that a restored store gives up stays if it has counted since, and is reported', async () => {
+test('keeps and reports a copy that a restored store discards, if it has been active since', async () => {
   const world = await volumeWorld();
   await world.onDisk('counted', 2);
   await world.folders.begin({ ...dataVolume, id: 'copy', volumeId: 'v1', epoch: 1 });
@@ -121,7 +121,7 @@ test('a copy that a restored store gives up stays if it has counted since, and i
   expect(world.disk()?.found).toMatchObject([{ id: 'counted', epoch: 2 }]);
 });
 
-test('an incomplete set goes after an hour, unless the record names it', async () => {
+test('removes an incomplete set after an hour unless the record references it', async () => {
   const world = await volumeWorld();
   await world.onDisk('s1', 1);
   for (const id of ['left', 'spare'])
@@ -133,7 +133,7 @@ test('an incomplete set goes after an hour, unless the record names it', async (
   expect([...world.folders.sets.keys()]).toEqual(['s1', 'spare']);
 });
 
-test('the size is written when it has changed by a tenth', async () => {
+test('does not record a size change of less than 10%', async () => {
   const world = await runningDb();
   const files = world.folders.sets.get('s1')?.files;
   files?.set('a', 'x'.repeat(1_000));
@@ -143,7 +143,7 @@ test('the size is written when it has changed by a tenth', async () => {
   expect(world.volume()?.bytes).toBe(1_000);
 });
 
-test('another definition starts after a snapshot, and the volume keeps three', async () => {
+test('takes a snapshot before starting a new definition, and retains three', async () => {
   const world = await runningDb();
   for (const generation of [2, 3, 4, 5]) {
     world.folders.sets.get('s1')?.files.set('by', String(generation - 1));
@@ -161,7 +161,7 @@ test('another definition starts after a snapshot, and the volume keeps three', a
   ]);
 });
 
-test('a snapshot of a volume that was measured while it was empty gets its true size', async () => {
+test('reports the actual size of a snapshot if the volume was last measured while empty', async () => {
   const world = await runningDb();
   await world.until(() => world.volume()?.bytes === 0);
   world.folders.sets.get('s1')?.files.set('rows', 'x'.repeat(1_000));
@@ -185,7 +185,7 @@ test('a cell can neither open nor change a volume of another cell', async () => 
   expect(volume()).toBe(before);
 });
 
-test('a task whose volume is missing goes back to the servers with the reason', async () => {
+test('rejects a task whose volume is missing and reports the reason', async () => {
   const world = await volumeWorld();
   await world.putVolume();
   const task = buildTask({ guid: 'job', cellId: cell, mounts: buildDb().mounts });
@@ -194,7 +194,7 @@ test('a task whose volume is missing goes back to the servers with the reason', 
   expect(world.runtime.containers.size).toBe(0);
 });
 
-describe('what reaches the engine', () => {
+describe('mounts passed to the engine', () => {
   const nfs = { name: 'local', options: { type: 'nfs', o: 'addr=nas,rw', device: ':/shop' } };
   const bind = (device: string) => ({ name: 'local', options: { type: 'none', o: 'bind', device } });
   const host = (source: string, readOnly = false): Mount[] => [
@@ -237,7 +237,7 @@ describe('what reaches the engine', () => {
     );
   });
 
-  test('a missing directory that the cell may only read is called missing', async () => {
+  test('reports a missing directory under a read-only path as missing', async () => {
     const world = await volumeWorld({ readOnly: ['/srv'] });
     const mount = {
       kind: 'host',
@@ -253,7 +253,7 @@ describe('what reaches the engine', () => {
     );
   });
 
-  test('a folder that becomes a link during the start ends the container', async () => {
+  test('stops the container if a directory is replaced by a symlink during startup', async () => {
     const world = await volumeWorld({ writable: ['/srv'] });
     const start = world.runtime.start.bind(world.runtime);
     world.runtime.start = (...all) => (world.links.set('/srv/a', '/root'), start(...all));

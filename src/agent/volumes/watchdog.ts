@@ -1,4 +1,6 @@
-/** The port to a process beside the agent. It ends a pause and runs the command after a backup when the agent cannot. */
+/**
+ * The port for the watchdog, a separate process that ends a pause and runs the post-backup command if the agent cannot.
+ */
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { HostProblem } from '../../model/host-problem.ts';
@@ -6,7 +8,7 @@ import type { Container, Runtime } from '../runtime.ts';
 import { backupVariable, runBackupCommand } from './backups/command.ts';
 
 export type Duty =
-  /** It is also due at the limit, because an agent may hang. */
+  /** Also runs at the limit, in case the agent hangs. */
   | { readonly kind: 'unpause'; readonly containerIds: readonly string[]; readonly limitMs: number }
   | {
       readonly kind: 'after';
@@ -17,15 +19,15 @@ export type Duty =
 
 export interface Watchdog {
   /**
-   * From now on the duty is done when this agent ends. It first waits for what an earlier agent has left to do in the
-   * same containers. Returns the function that takes the duty back.
+   * Registers a duty to run if this agent exits, after waiting for a previous agent's pending duties in the same
+   * containers. Returns a function that cancels the duty.
    */
   arm(duty: Duty, signal: AbortSignal): Promise<() => void>;
-  /** The containers in which the command after a backup of an earlier agent has failed, until their next backup. */
+  /** Containers in which a previous agent's post-backup command failed. Cleared by their next backup. */
   failedIn(): readonly string[];
 }
 
-/** A new container has none of the locks of the old one, so only those count that still run. */
+/** Reports only containers that are still running, because a new container does not inherit the old one's locks. */
 export function afterProblems(
   watchdog: Watchdog | undefined,
   running: () => readonly Container[],
@@ -46,7 +48,7 @@ interface Tools {
 const retryMs = 1_000;
 const patienceMs = 15 * 60_000;
 
-/** What that process does. */
+/** Performs a duty in the watchdog process. */
 export async function doDuty(tools: Tools, duty: Duty, signal: AbortSignal): Promise<void> {
   const { runtime, clock } = tools;
   async function insist<T>(work: () => Promise<T>): Promise<T> {
@@ -71,11 +73,11 @@ export async function doDuty(tools: Tools, duty: Duty, signal: AbortSignal): Pro
   });
   if (!isRunning) return;
 
-  // The command before the backup may still run, and would take its lock afterwards.
+  // The pre-backup command may still be running and could take its lock afterwards.
   const matches = (value: string): boolean => value === duty.volumeId;
   await runtime.endExecs(id, { variable: backupVariable, matches, signal });
   const { status } = await runBackupCommand(tools, id, duty, signal);
-  // Its output may hold secrets, which only the agent can hide.
+  // Omit the output: it may contain secrets, which only the agent can redact.
   if (status !== 0)
     throw new SkepError('Unavailable', `the --after backup command exited with status ${status}`);
 }

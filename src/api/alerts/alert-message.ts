@@ -1,9 +1,9 @@
-/** One message to a channel, before it gets the form of that channel. */
+/** An alert message, before it is formatted for a channel. */
 import type { Millis } from '../../model/ids.ts';
 import type { Severity } from '../status/problem-codes.ts';
 
 export interface AlertMessage {
-  /** The same in each retry, so that a receiver can drop a message that it got twice. */
+  /** Stable across retries, so that receivers can drop duplicates. */
   readonly id: string;
   readonly state: 'firing' | 'resolved' | 'test';
   readonly cluster: string;
@@ -13,15 +13,15 @@ export interface AlertMessage {
   readonly code: string;
   readonly subject?: string | undefined;
   readonly severity: Severity;
-  /** Empty: it is about the cluster. */
+  /** Empty for cluster-wide alerts. */
   readonly applications: readonly string[];
   /** One line, without the state: the channel puts `Resolved` or the severity before it. */
   readonly title: string;
   /** The reason. */
   readonly text: string;
-  /** The next command. */
+  /** The suggested command to run next. */
   readonly hint?: string | undefined;
-  /** What the cause has taken down. */
+  /** What else is down as a result. */
   readonly affected: readonly string[];
   readonly since?: Millis | undefined;
   /** The end of the log. Secrets are already masked. */

@@ -1,4 +1,4 @@
-/** Routes for alerts. No answer has the URL of a channel. */
+/** Routes for alerts. Responses never include a channel's URL. */
 
 import { z } from 'zod';
 import { alertChannelSchema, alertFactsSchema, channelHealthSchema, muteSchema } from '../../model/alert.ts';
@@ -8,7 +8,7 @@ import { channelKinds } from './channel-url.ts';
 
 const params = z.object({ name: guidSchema });
 const written = z.object({ revision: z.number() });
-/** What somebody should know about the change, though it is done. */
+/** Notes for the user about a successful change. */
 const notes = z.array(z.string());
 const target = z.string().regex(/^[!-~]{1,300}$/, 'must be a single word');
 const muteMaxMs = 30 * 86_400_000;
@@ -19,14 +19,14 @@ const channelViewSchema = alertChannelSchema
   .extend({
     /** `unused`: nothing has been sent yet. */
     health: z.enum(['ok', 'failing', 'unused']),
-    /** How many messages it has not got yet. */
+    /** Number of messages awaiting delivery. */
     waiting: z.number(),
   });
 export type ChannelView = z.infer<typeof channelViewSchema>;
 
 const alertViewSchema = alertFactsSchema.extend({
   isMuted: z.boolean(),
-  /** The problem is gone. Its end is sent when it has stayed away long enough. */
+  /** The problem has cleared. A resolved message is sent unless it recurs soon. */
   isEnding: z.boolean(),
   /** Names of channels. */
   sentTo: z.array(z.string()),
@@ -69,7 +69,7 @@ export const alertRoutes = {
     }),
     response: written.extend({
       channel: channelViewSchema,
-      /** Of a new webhook. No later answer has it. */
+      /** The signing key of a new webhook. Returned only once. */
       signingKey: z.string().optional(),
       notes,
     }),

@@ -13,6 +13,6 @@ test.each([
   ['cell.lost', 'a\n; rm', undefined],
   ['certificate.unhealthy', 'shop', undefined],
   ['alert.test', undefined, undefined],
-])('%s of %j', (code, subject, command) =>
+])('builds the timeline command, if any, for %s with subject %j', (code, subject, command) =>
   expect(alertStory({ code, subject, since, at: since + 60_000 } as AlertMessage)).toBe(command),
 );

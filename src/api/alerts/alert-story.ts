@@ -1,4 +1,4 @@
-/** The command at the end of an alert, which tells what happened when its problem began. */
+/** Builds the command at the end of an alert, which shows the timeline around the start of the problem. */
 import { type ProblemKind, problemKinds } from '../status/problem-codes.ts';
 import { type StoryKind, type StoryQuestion, storyCommand } from '../timeline/story-command.ts';
 import type { AlertMessage } from './alert-message.ts';
@@ -10,7 +10,7 @@ const kinds: Readonly<Record<string, StoryKind>> = {
   host: 'cell',
 };
 
-/** Undefined: the problem is about something that has no story, such as a certificate. */
+/** Returns undefined if the subject has no timeline, such as a certificate. */
 export function storyOfProblem(code: string, subject = ''): Omit<StoryQuestion, 'at'> | undefined {
   const problem = (problemKinds as Readonly<Record<string, ProblemKind>>)[code];
   const kind = kinds[problem?.subject?.split(':')[0] ?? ''];

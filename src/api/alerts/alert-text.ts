@@ -1,4 +1,4 @@
-/** What `skep alert` and the terminal UI say about channels, alerts and mutes. */
+/** Text about channels, alerts and mutes for `skep alert` and the terminal UI. */
 import { plural } from '../../base/core/text.ts';
 import { calmSpan } from '../../base/core/words.ts';
 import type { Mute } from '../../model/alert.ts';
@@ -11,7 +11,7 @@ export const noChannelText = 'no alert channel is configured, so outages will no
 export const reachesNobody = (channels: readonly ChannelView[]): boolean =>
   channels.every(({ kind }) => kind === 'heartbeat');
 
-/** Which alerts a channel gets: `all alerts`, `errors of shop, blog`. */
+/** Describes which alerts a channel receives, such as `all alerts` or `errors for shop, blog`. */
 export function filterText({ kind, severity, applications }: ChannelView): string {
   if (kind === 'heartbeat') return 'a ping every minute';
   const isAll = severity === 'warning';
@@ -27,7 +27,7 @@ export function healthText({ kind, failure, sentAt, waiting }: ChannelView, now:
   return kind === 'heartbeat' ? `ok for ${span}` : `ok, last sent ${span} ago${queue}`;
 }
 
-/** Who knows of an alert. */
+/** Describes an alert's delivery status. */
 export function deliveryText({ sentTo, waitsFor, isMuted, isEnding }: AlertView): string {
   const parts = [
     isEnding && 'no longer firing; will be marked as resolved unless it recurs',

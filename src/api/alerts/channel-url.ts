@@ -1,4 +1,4 @@
-/** What the URL of an alert channel means. A URL may hold a token or a password, so no refusal repeats it. */
+/** Parses alert channel URLs. A URL may contain a token or password, so errors never include it. */
 import { SkepError } from '../../base/core/errors.ts';
 
 export const channelKinds = ['webhook', 'ntfy', 'slack', 'telegram', 'gotify', 'mail', 'heartbeat'] as const;
@@ -18,7 +18,7 @@ interface Url {
 }
 declare const URL: { parse(text: string): Url | null };
 
-/** What the user says beside the URL. */
+/** Options given in addition to the URL. */
 export interface ChannelOptions {
   readonly kind?: ChannelKind | undefined;
   readonly to?: readonly string[] | undefined;
@@ -27,7 +27,7 @@ export interface ChannelOptions {
 
 export interface ChannelAddress {
   readonly kind: ChannelKind;
-  /** The scheme, the host and the port. Tokens are in the login, the path or the query, so it has none of these. */
+  /** The scheme, host and port. Omits the credentials, path and query, which may contain tokens. */
   readonly shown: string;
 }
 
@@ -69,7 +69,7 @@ export function parseChannelUrl(text: string, options: ChannelOptions = {}): Cha
   return { kind, shown: `${url.protocol}//${url.host}${hasMore ? '/...' : ''}` };
 }
 
-/** Sinks read their URLs with it too. */
+/** Also used to parse log sink URLs. */
 export function readUrl(text: string): Url {
   const encode = 'in a password, encode # as %23, / as %2F, ? as %3F, % as %25 and a space as %20';
   if (text.length > urlMaxChars) {
@@ -109,7 +109,7 @@ const gotifyToken = ({ pathname, searchParams }: Url): string =>
 
 function kindOf(url: Url): ChannelKind {
   if (isTelegram(url) || url.hostname === 'api.telegram.org') return 'telegram';
-  // A webhook may have this path too, so the name of the host or the form of the token must fit.
+  // A webhook may use this path too, so the hostname or token format must also match.
   const token = gotifyToken(url);
   if (/^(A|gtfy)/.test(token) || (token !== '' && url.hostname.startsWith('gotify.'))) return 'gotify';
   if (chatOf(url) !== undefined) return 'slack';
@@ -127,7 +127,7 @@ export function chatOf({ hostname, pathname }: Url): Chat | undefined {
   return /\/hooks\/[a-z0-9]{26}$/.test(pathname) ? 'mattermost' : undefined;
 }
 
-/** An access token of ntfy, as the user or as the password of a login without the other. */
+/** An ntfy access token, given as only a username or only a password. */
 export const ntfyToken = (login: Login | undefined): string | undefined =>
   /^(?::(tk_\w+)|(tk_\w+):)$/.exec(`${login?.user}:${login?.password}`)?.slice(1).join('');
 
@@ -169,7 +169,7 @@ export interface MailAddresses {
 const isMailAddress = (text: string): boolean =>
   text.length <= 254 && /^[\w.!#$%&'*+/=?^`{|}~-]+@[\p{L}\p{N}.-]+$/u.test(text);
 
-/** A login that is a mail address is the sender and the recipient, unless the user names others. */
+/** If the username is an email address, it is the default sender and recipient. */
 export function mailOf(url: Url, options: ChannelOptions): MailAddresses {
   if (url.pathname.length > 1 || url.search !== '') {
     throw refusal(

@@ -3,7 +3,7 @@ import type { CellId } from '../../model/ids.ts';
 import { type Adoptable, adoptionsOf, type Choices } from './adoption.ts';
 import type { DockerVolume, Survey } from './foreign-shapes.ts';
 
-/** `a:v*2` is the volume v on cell a, where slot 2 runs on it. `a?` is a cell that does not answer. */
+/** `a:v*2` is volume v on cell a, in use by slot 2. `a?` is an unresponsive cell. */
 function surveyOf(text: string, more: Partial<DockerVolume> = {}): Survey {
   const survey: Survey = { cells: [], silent: [] };
   for (const word of text.split(' ').filter(Boolean)) {

@@ -1,4 +1,4 @@
-/** Decides which Docker volume on which cell becomes which volume of an application. When in doubt, it refuses. */
+/** Maps Docker volumes on cells to an application's volumes. Fails if the mapping is ambiguous. */
 import { SkepError } from '../../base/core/errors.ts';
 import { matchDockerVolume } from '../../model/docker-volume.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -6,34 +6,34 @@ import { volumeText } from '../../model/volume-use.ts';
 import { sizeText } from '../volumes/volume-text.ts';
 import type { DockerVolume, Survey } from './foreign-shapes.ts';
 
-/** One entry of the file, some volume of which holds nothing yet. */
+/** A volume entry in the Compose file with at least one volume that has no data yet. */
 export interface Adoptable {
   readonly domain: string;
   readonly name: string;
   readonly pattern: string;
-  /** `cell`: one for each cell. A number: one for each of so many instances. Undefined: all share it. */
+  /** `cell` for one volume per host, an instance count for one per instance, or undefined for a shared volume. */
   readonly each: 'cell' | number | undefined;
-  /** Those of its volumes that hold data, or that are to start empty. */
+  /** The entry's volumes that already have data or are set to start empty. */
   readonly used: readonly string[];
 }
 
 export interface Choices {
-  /** By volume: the cell whose Docker volume it gets. */
+  /** For each volume, the host whose Docker volume to adopt. */
   readonly adopt?: Readonly<Record<string, string>> | undefined;
-  /** Entries that begin empty. */
+  /** Entries that should start empty. */
   readonly empty?: readonly string[] | undefined;
 }
 
 export interface Adoption {
   readonly entry: string;
-  /** The entry, or for one instance `data.0` or `data.host-a`. */
+  /** The entry name, or a per-instance name such as `data.0` or `data.host-a`. */
   readonly name: string;
   readonly cellId: CellId;
   readonly volume: DockerVolume;
 }
 
 interface Found extends Pick<Adoption, 'cellId' | 'volume'> {
-  /** The slot in its name. */
+  /** The slot number in the Docker volume's name. */
   readonly slot?: number;
 }
 
@@ -66,7 +66,7 @@ export function adoptionsOf(
   return adoptions;
 }
 
-/** Says which volume each Docker volume is meant for. Undefined: none. */
+/** Returns a function that maps each Docker volume to its Skep volume name, or to undefined. */
 function namer(
   { domain, name, each, used }: Adoptable,
   found: readonly Found[],
@@ -76,7 +76,8 @@ function namer(
   if (each === 'cell') return ({ cellId }) => `${name}.${cellId}`;
   if (found.some(({ slot }) => slot !== undefined))
     return ({ slot }) => (slot && `${name}.${slot - 1}`) || undefined;
-  // All have one name. The operator or the slot of the running task says whose each is. The others fill the gaps.
+  // The volumes all have the same name. Assign them by the operator's choice or the running task's slot, then fill the
+  // gaps with the rest.
   const wanted = Array.from({ length: each }, (_none, index) => `${name}.${index}`);
   const free = new Set(wanted.filter((one) => !used.includes(one)));
   const names = new Map<Found, string>();
@@ -116,7 +117,10 @@ const ambiguous = (id: Id, entry: string, all: readonly Found[]): SkepError =>
     { hint: `choose a host with --adopt ${id.name}=HOST, or start without the data with --empty ${entry}` },
   );
 
-/** A cell that says nothing may have the data, unless a container runs on it elsewhere or the operator has chosen. */
+/**
+ * An unresponsive cell may have the data, unless a container is using the volume elsewhere or the operator has chosen a
+ * host.
+ */
 function refuseSilence(
   { name, pattern, each, used, domain }: Adoptable,
   { silent: [silent] }: Survey,

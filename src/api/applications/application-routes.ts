@@ -40,7 +40,7 @@ const requestShape = {
   noSnapshot: z.boolean().optional(),
 };
 
-/** `id` names the apply in `getApplication`. Absent: there was nothing to do. */
+/** `id` identifies the deployment in `getApplication`. Omitted if there was nothing to do. */
 const begun = z.object({ revision: z.number(), id: z.string().optional() });
 
 export const applicationRoutes = {

@@ -1,4 +1,4 @@
-/** What the API answers about applications. No answer holds the value of a secret. */
+/** Response schemas for applications. Responses never include secret values. */
 
 import { z } from 'zod';
 import { actualLrpSchema } from '../../model/actual-lrp.ts';
@@ -11,9 +11,9 @@ import { differenceSchema, planSchema } from '../status/plan-shapes.ts';
 import { dockerVolumeSchema } from './foreign-shapes.ts';
 
 const healthShape = {
-  /** `idle`: nothing is to run. */
+  /** `idle` if nothing is meant to be running. */
   health: z.enum(['ok', 'idle', 'warn', 'bad']),
-  /** What is wrong or in progress. Empty: there is nothing to say. */
+  /** Describes any problem or operation in progress. Empty otherwise. */
   why: z.string(),
   wanted: z.number().int(),
   ready: z.number().int(),
@@ -29,12 +29,14 @@ export const applicationRowSchema = z.object({
   /** Set if no service has instances left to run, as after `skep stop`. */
   isStopped: z.boolean().optional(),
   revision: z.number().int(),
-  /** When somebody last changed it, in ms since 1970. */
+  /** Time of the last change, in ms since 1970. */
   at: z.number(),
   by: z.string(),
   /** The image of each service. */
   versions: z.array(z.object({ service: z.string(), image: z.string() })),
-  /** Each service with its LRP, the cells of its first 100 instances, and its sidecars. Absent: the server is older. */
+  /**
+   * Each service with its full name, the hosts of its first 100 instances, and its sidecars. Omitted by older servers.
+   */
   members: z
     .array(
       z.object({
@@ -47,15 +49,15 @@ export const applicationRowSchema = z.object({
     .optional(),
   /** The names of its routes, and its published ports such as `:8080`. */
   addresses: z.array(z.string()),
-  /** Requests and errors a second, on all its routes. Absent: it has no route, or nobody knows. */
+  /** Requests and errors per second across all its routes. Omitted if it has no routes or no data is available. */
   traffic: z.object({ rate: z.number(), errorRate: z.number() }).optional(),
   /** The names of the middlewares that it defines. */
   middlewares: z.array(z.string()),
   /** Whether it survives the loss of any one host. Absent if it has no services to run. */
   failover: failoverVerdictSchema.optional(),
-  /** While it is recovering from a host failure: what is happening. */
+  /** Recovery status after a host failure. */
   outage: z.string().optional(),
-  /** Absent: it follows no repository. */
+  /** Omitted unless the application is deployed from a Git repository. */
   follow: followViewSchema.optional(),
 });
 export type ApplicationRow = z.infer<typeof applicationRowSchema>;
@@ -64,16 +66,19 @@ const serviceViewSchema = z.object({
   name: z.string(),
   guid: processGuidSchema,
   ...healthShape,
-  /** Absent with `definition`: there is no such LRP now. */
+  /** Omitted, along with `definition`, if the service does not currently exist. */
   image: z.string().optional(),
   definition: z.number().int().optional(),
-  /** The first 100. */
+  /** The first 100 instances. */
   instances: z.array(
     actualLrpSchema.pick({ index: true, state: true, presence: true, cellId: true, routable: true }),
   ),
   /** The volumes that it mounts. */
   volumes: z.array(z.string()),
-  /** `volumes` above include theirs. `ended`: in how many instances it has exited with status 0. */
+  /**
+   * Sidecar volumes also appear in the service's `volumes`. `ended` counts the instances in which the sidecar exited
+   * with status 0.
+   */
   sidecars: z
     .array(
       z.object({
@@ -88,11 +93,11 @@ const serviceViewSchema = z.object({
 export type ApplicationServiceView = z.infer<typeof serviceViewSchema>;
 
 export const applicationViewSchema = applicationRowSchema.extend({
-  /** In the order of their dependencies. */
+  /** In dependency order. */
   services: z.array(serviceViewSchema),
-  /** All volumes of the application. `getVolume` has more. */
+  /** All of the application's volumes. Use `getVolume` for details. */
   volumes: z.array(z.object({ name: z.string(), home: z.string().optional() })),
-  /** `depends` and `dials` lead from a service to a service, `route` from a route to a service. */
+  /** `depends` and `dials` connect two services. `route` connects a route to a service. */
   connections: z.array(
     z.object({
       kind: z.enum(['depends', 'dials', 'route']),
@@ -103,11 +108,14 @@ export const applicationViewSchema = applicationRowSchema.extend({
       restart: z.boolean().optional(),
     }),
   ),
-  /** The last `up`, `rollback` or `down`. Here `text` also says what a step does or waits for. */
+  /** The last `up`, `rollback` or `down`. Here, `text` also describes what a step is doing or waiting for. */
   apply: applySchema,
-  /** Set while all is new and healthy, and the cluster only watches it: when that ends, in ms since 1970. */
+  /**
+   * End of the monitoring period, in ms since 1970. Set only while everything is updated and healthy but still being
+   * monitored.
+   */
   watchedUntil: z.number().optional(),
-  /** The newest first. */
+  /** Newest first. */
   history: z.array(revisionFactsSchema),
 });
 export type ApplicationView = z.infer<typeof applicationViewSchema>;
@@ -118,36 +126,39 @@ const servicePlanSchema = z.object({
   ...applyStepSchema.pick({ action: true, isFirst: true }).shape,
   /** For a new service: its image and number of instances. */
   differences: z.array(differenceSchema),
-  /** Where its instances would go, which would stop, and which would find no place. */
+  /** Where its instances would be placed, which would stop and which could not be scheduled. */
   ...planSchema.pick({ moves: true, stops: true, unplaced: true, stopFirst: true }).shape,
-  /** The volumes of which its update keeps a snapshot, and whether the old instances run meanwhile. */
+  /** The volumes that the update snapshots, and whether the old instances keep running during the snapshot. */
   ...planSchema.pick({ snapshots: true, snapshotsEarly: true }).shape,
-  /** Directories of the image whose data goes with the old containers. */
+  /** Image directories whose data is removed with the old containers. */
   deletes: z.array(z.string()),
-  /** `VOLUME`s of the image whose data stays where the new instances do not look. The client then asks for the name. */
+  /**
+   * Image `VOLUME`s whose data is kept, but where the new instances will not find it. The client asks the user to
+   * confirm by typing the name.
+   */
   startsWithout: z.array(z.string()).optional(),
-  /** One sentence for each other place whose data it would no longer have. */
+  /** One sentence for each other data location that the service would lose access to. */
   leavesData: z.array(z.string()).optional(),
-  /** Its sidecars that the file no longer has. */
+  /** Sidecars that were removed from the file. */
   removesSidecars: z.array(z.string()).optional(),
-  /** Files that its cells rewrite while the instances stay, and the signal that those then get. */
+  /** Files that hosts rewrite without restarting instances, and the signal sent afterwards. */
   reloads: z.array(z.object({ path: z.string(), signal: z.string() })).optional(),
-  /** `true`: it is a one-shot service that may have done this work before the store was restored. */
+  /** Set for a one-shot service that may already have run before the cluster state was restored. */
   mayRepeat: z.boolean().optional(),
-  /** Its ports that other services dial. */
+  /** Its ports that other services connect to. */
   dialled: z.array(z.object({ port: z.number().int(), by: z.string() })),
 });
 export type ServicePlan = z.infer<typeof servicePlanSchema>;
 
 export const applicationPlanSchema = z.object({
   name: z.string(),
-  /** The revision that should run now. Absent: the application is new. */
+  /** The current desired revision. Omitted for a new application. */
   revision: z.number().int().optional(),
-  /** Stands for what the plan has seen. Send it with `applyApplication`. */
+  /** Identifies the state that the plan is based on. Pass it to `applyApplication`. */
   basis: z.string(),
-  /** `false`: there is nothing to do. */
+  /** False if there is nothing to do. */
   hasChanges: z.boolean(),
-  /** All services, in the order of their dependencies. Those that are removed come last. */
+  /** All services in dependency order, with removed services last. */
   services: z.array(servicePlanSchema),
   /** Only routes that change. */
   routes: z.array(
@@ -157,20 +168,21 @@ export const applicationPlanSchema = z.object({
       differences: z.array(differenceSchema),
     }),
   ),
-  /** Only secrets and files that get another value. */
+  /** Only secrets and files whose value changes. */
   secrets: z.array(
     z.object({ kind: secretKindSchema, name: z.string(), action: z.enum(['create', 'update']) }),
   ),
   /**
-   * Only volumes that something happens to. `fill`: the client must fill it from `folder` before it applies the plan.
-   * `outdated`: the directory has changed since. `refill`: the client replaces its data. `leave`: no service mounts it any more, and it stays.
+   * Only affected volumes. `fill`: the client must populate the volume from `folder` before applying the plan.
+   * `outdated`: the directory has changed since then. `refill`: the client replaces its data. `leave`: the volume is no
+   * longer mounted, but is kept.
    */
   volumes: z.array(
     z.object({
       name: z.string(),
       action: z.enum(['create', 'adopt', 'update', 'fill', 'outdated', 'refill', 'leave']),
       folder: z.string().optional(),
-      /** With `adopt`: the Docker volumes that it gets. `name` is the volume, or that of one instance. */
+      /** For `adopt`, the Docker volumes to adopt. `name` is the shared or per-instance volume name. */
       adopts: z
         .array(
           z.object({
@@ -181,7 +193,7 @@ export const applicationPlanSchema = z.object({
         )
         .optional(),
       differences: z.array(differenceSchema),
-      /** How long a refresh of its standby copy would pause the containers. Only when that setting changes. */
+      /** How long a standby sync would pause the containers. Included only when that setting changes. */
       pause: z.string().optional(),
       /** The sync interval and disk space that failover requires. Only when that setting changes. */
       failover: z.string().optional(),
@@ -191,7 +203,7 @@ export const applicationPlanSchema = z.object({
   differences: z.array(differenceSchema),
   /** Whether it will survive the loss of any one host after the deployment. */
   failover: failoverVerdictSchema.optional(),
-  /** What somebody should know before they agree. */
+  /** Warnings to show before confirmation. */
   warnings: z.array(z.string()),
 });
 export type ApplicationPlan = z.infer<typeof applicationPlanSchema>;

@@ -1,4 +1,4 @@
-/** The plan of an application and the steps of its apply in words, for the command line and the terminal UI. */
+/** Formats application plans and deployment steps for the CLI and the terminal UI. */
 
 import { plural, someOf } from '../../base/core/text.ts';
 import type { Step } from '../../model/application-record.ts';
@@ -8,7 +8,7 @@ import { differenceText, fieldText } from '../updates/definition-diff.ts';
 import { foundText } from './adoption.ts';
 import type { ApplicationPlan, ServicePlan } from './application-shapes.ts';
 
-/** So many instances or names are listed one by one. */
+/** The maximum number of instances or names listed individually. */
 const listedMax = 6;
 
 export const listed = (texts: readonly string[]): string => someOf(texts, listedMax);
@@ -54,7 +54,7 @@ function ownEntry(difference: Difference): Entry {
   return before === undefined ? ['+', field, after] : ['~', changeText(difference)];
 }
 
-/** Values of variables may be secret, and many people read the output of a build. */
+/** Hides environment variable values, which may be secret and could end up in CI logs. */
 function changeText(difference: Difference): string {
   const { before, after } = difference;
   const field = fieldText(difference.field);
@@ -168,7 +168,7 @@ function volumeEntry({
   }
 }
 
-/** The question before a plan is applied. It names what cannot be taken back easily. */
+/** The confirmation prompt for a plan. Mentions changes that are hard to undo. */
 export function planQuestion({ name, services }: ApplicationPlan): string {
   const removed = services.filter(({ action }) => action === 'remove').map((one) => one.name);
   const unplaced = services.reduce((sum, one) => sum + one.unplaced.length, 0);

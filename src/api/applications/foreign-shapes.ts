@@ -1,4 +1,4 @@
-/** What a cell says about Docker's own volumes, and about the containers that Skep has not started. */
+/** Schemas for what a host reports about Docker's own volumes and about containers that Skep did not start. */
 
 import { z } from 'zod';
 import { applicationLimits } from '../../model/application-names.ts';
@@ -27,17 +27,17 @@ export const adoptedSetSchema = z.object({
 
 export const dockerVolumeSchema = z.object({
   name: z.string(),
-  /** `false`: a driver or options say where its files are. */
+  /** False if a driver or options determine where its files are stored. */
   isPlain: z.boolean(),
-  /** `true`: the settings of the cell do not let Skep adopt it. */
+  /** True if the host's settings do not allow Skep to adopt it. */
   isForbidden: z.boolean().optional(),
-  /** Absent: nobody asked, or it is too large to measure in time. */
+  /** Omitted if the size was not requested or could not be measured in time. */
   bytes: z.number().optional(),
-  /** The foreign containers that run on it. */
+  /** Running containers outside Skep that mount it. */
   users: z.array(foreignContainerSchema),
-  /** A container of Skep is ready to start on it, and waits only for these. */
+  /** A Skep container is ready to start on the volume as soon as those containers stop. */
   isAwaited: z.boolean(),
-  /** The set that it is already. */
+  /** The data set that it has already been adopted as. */
   set: adoptedSetSchema.optional(),
 });
 export type DockerVolume = z.infer<typeof dockerVolumeSchema>;
@@ -60,9 +60,9 @@ export const importedPathSchema = z.object({
 export type ImportedPath = z.infer<typeof importedPathSchema>;
 
 export const engineSurveySchema = z.object({
-  /** The name that the engine has for its host. */
+  /** The hostname reported by the container engine. */
   hostname: z.string(),
-  /** Absent: it is in no Swarm. */
+  /** Omitted if the host is not in a Swarm. */
   nodeId: z.string().optional(),
   volumes: z.array(dockerVolumeSchema),
   /** The containers of the requested Compose project. Hosts before 0.5.0 omit this. */
@@ -92,9 +92,9 @@ export const swarmSecretShape = {
 
 export const foreignAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('survey'), ...surveyRequestShape, isMeasured: z.boolean() }),
-  /** Answers with the set that the Docker volume is afterwards. */
+  /** Responds with the data set that the Docker volume was adopted as. */
   z.object({ action: z.literal('adopt'), volume: volumeNameSchema, set: adoptedSetSchema }),
-  /** Responds with those of the host paths that hold data. */
+  /** Responds with the host paths that contain data. */
   z.object({
     action: z.literal('usedPaths'),
     paths: z.array(dataDirectorySchema).max(applicationLimits.volumes),

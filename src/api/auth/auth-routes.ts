@@ -1,4 +1,4 @@
-/** The routes about access: joining, tokens, users, certificates and CAs. */
+/** Access control routes: joining, tokens, users, certificates and CAs. */
 import { z } from 'zod';
 import { applicationNameSchema } from '../../model/application.ts';
 import { grantListsSchema } from '../../model/grants.ts';
@@ -130,7 +130,7 @@ export const authRoutes = {
   revokeCertificates: {
     ...paths.revokeCertificates,
     params: z.object({ which: z.string() }),
-    /** A server is also removed from the store. `force` as in `removeServer`. */
+    /** Revoking a server also removes it from etcd. `force` works as in `removeServer`. */
     query: z.strictObject({
       /** As in `removeServer`. */
       force: z.stringbool().default(false),

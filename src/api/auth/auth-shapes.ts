@@ -1,4 +1,4 @@
-/** Input and output of the routes about access. */
+/** Request and response schemas for the access control routes. */
 
 import { z } from 'zod';
 import { applicationNameSchema } from '../../model/application.ts';
@@ -35,17 +35,17 @@ export const joinRequestSchema = z.strictObject({
 });
 export type JoinRequest = z.infer<typeof joinRequestSchema>;
 
-/** What a host gets that joins or renews. */
+/** The certificates issued to a host when it joins or renews. */
 export const hostCertificatesSchema = z.object({
   clusterId: z.string(),
-  /** The CA of the cluster, and the certificate that it signed, PEM. */
+  /** The cluster CA and the certificate that it signed, as PEM. */
   ca: z.string(),
   certificate: z.string(),
   /** Only for servers. */
   store: z.object({ ca: z.string(), certificate: z.string() }).optional(),
-  /** The trust epoch of these certificates. Absent: 0. */
+  /** The trust epoch of these certificates. Defaults to 0. */
   trust: z.number().int().optional(),
-  /** For a host that joins a mesh: all its hosts, with the new one. */
+  /** When joining a mesh, all of the mesh's hosts, including the new one. */
   mesh: meshListSchema.optional(),
 });
 export type IssuedHost = z.infer<typeof hostCertificatesSchema>;
@@ -105,26 +105,26 @@ export const userCertificateSchema = z.object({
   certificate: z.string(),
   /** API addresses of the servers. */
   servers: z.array(z.string()),
-  /** The trust epoch of this certificate. Absent: 0. */
+  /** The trust epoch of this certificate. Defaults to 0. */
   trust: z.number().int().optional(),
   endsAt: z.number(),
-  /** When to renew it. Absent: access ends with it. */
+  /** When to renew the certificate. If omitted, access ends when it expires. */
   renewAt: z.number().optional(),
 });
 
 export const userViewSchema = userSchema.extend({ serials: z.array(z.string()) });
 export const certificateViewSchema = certificateSchema.extend({
   revokedAt: z.number().optional(),
-  /** When it will be renewed, in ms since 1970. Absent: it just ends. */
+  /** Renewal time in ms since 1970. Omitted if the certificate will not be renewed. */
   renewsAt: z.number().optional(),
-  /** `true`: the holder has a newer one. */
+  /** True if the holder has a newer certificate. */
   isReplaced: z.boolean(),
-  /** The CA that signed it: `current`, `previous` (no longer valid) or, during a change, `older` or `newer`. */
+  /** The signing CA: `current`, `previous` (no longer valid) or, during a rotation, `older` or `newer`. */
   authorityName: z.enum(['current', 'older', 'newer', 'previous', 'unknown']),
 });
 export type CertificateView = z.infer<typeof certificateViewSchema>;
 
-/** How far a change of the CAs is, and whom it waits for. */
+/** The progress of a CA rotation, and what it is waiting for. */
 export const rotationSchema = z.object({
   phase: z.enum(trustPhases),
   isBack: z.boolean(),
@@ -133,12 +133,12 @@ export const rotationSchema = z.object({
   startedBy: z.string().optional(),
   /** When this phase began. */
   at: z.number().optional(),
-  /** SHA-256 of the CA that signs now, hexadecimal. */
+  /** SHA-256 of the current signing CA, in hex. */
   authority: z.string(),
   next: z.enum(['wait', 'reissue', 'finish', 'end', 'nothing']),
-  /** Hosts that have not confirmed this phase: servers, and cells that are present. */
+  /** Servers and online hosts that have not confirmed this phase. */
   waitsFor: z.array(z.string()),
-  /** Cells that are away and have not confirmed it. */
+  /** Offline hosts that have not confirmed this phase. */
   away: z.array(z.string()),
   /** Users with a certificate of the CA that `finish` removes. */
   users: z.array(z.string()),
@@ -150,7 +150,7 @@ export type Rotation = z.infer<typeof rotationSchema>;
 export const whoSchema = z.object({
   name: z.string(),
   roles: z.array(roleSchema),
-  /** Of a user for one application. */
+  /** Set if the user is restricted to one application. */
   application: z.string().optional(),
   how: z.enum(['certificate', 'socket', 'open', 'nothing']),
 });

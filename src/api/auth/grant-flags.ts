@@ -1,4 +1,4 @@
-/** The words for each kind of grant: in a refusal, and as a flag of `skep user grant`. */
+/** The wording for each kind of grant, in errors and in the flags of `skep user grant`. */
 import type { GrantKind } from '../../model/grants.ts';
 
 const row = (noun: string, flag: string, value: string, help: string) => ({ noun, flag, value, help });

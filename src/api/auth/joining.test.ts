@@ -39,7 +39,7 @@ const certificate = (more: Partial<CertificateRecord> = {}): CertificateRecord =
   ...more,
 });
 
-test('what is written is read again', () => {
+test('formatToken and parseToken round-trip', () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), fc.integer(), (pin, seed) => {
       const rng = seededRng(seed);
@@ -50,7 +50,7 @@ test('what is written is read again', () => {
 });
 
 test.each(['', 'SKEP1', 'SKEP2-a-b-c', `SKEP1-${'a'.repeat(51)}-abcdefgh-${'x'.repeat(26)}`])(
-  'refuses %j without repeating it',
+  'rejects %j without echoing it',
   (text) => {
     expect(() => parseToken(text)).toThrow(/^invalid join token$/);
   },
@@ -78,11 +78,11 @@ test('a host sends what its role needs, and keeps each certificate with its key'
   });
 });
 
-describe('who may join', () => {
+describe('admit', () => {
   const applicant = { name: 'h1' as CellId, role: 'cell', keyHash: 'key of h1', hasSecret: true } as const;
   const other = { ...applicant, keyHash: 'another key' };
 
-  test('a new host uses the token once; a host that lost the answer does not', () => {
+  test('a new host consumes one token use, but a retry after a lost response does not', () => {
     expect(admit(applicant, { token, host: undefined }, now)).toEqual({ ...token, usesLeft: 1 });
     const empty = { ...token, usesLeft: 0 };
     expect(admit(applicant, { token: empty, host: certificate() }, now)).toBeUndefined();
@@ -119,7 +119,7 @@ describe('who may join', () => {
     expect(() => admit(asks, known, now)).toThrow(why);
   });
 
-  test('too many failed tries must wait: ten from one address, sixty from all', () => {
+  test('rate-limits joins after ten failures from one address or sixty overall', () => {
     const failed = new FailedJoins();
     for (let tries = 0; tries < 10; tries++) failed.add('10.0.0.1', now);
     expect(() => failed.check('10.0.0.1', now)).toThrow(/too many failed join attempts/);
@@ -130,22 +130,22 @@ describe('who may join', () => {
   });
 });
 
-describe('a renewal', () => {
+describe('renewal', () => {
   const server = certificate({ serial: '02', roles: ['server', 'cell'] });
   const older = certificate({ serial: '03', roles: ['server', 'cell'] });
   const expired = certificate({ serial: '04', roles: ['server', 'cell'], notAfter: now });
   const all = [certificate(), server, older, expired, { ...server, serial: '05', name: 'h2' as CellId }];
   const caller = { name: 'h1', roles: ['server', 'cell'], serial: '02' } as const;
 
-  test('keeps a server one that asks for a certificate for etcd', () => {
+  test('keeps the server role if the host requests an etcd certificate', () => {
     expect(renewalOf(caller, true, all, now)).toEqual({ roles: ['server', 'cell'], left: [] });
   });
 
-  test('ends all server certificates of a host that asks for those of a cell', () => {
+  test('invalidates all server certificates of a host that renews as a cell', () => {
     expect(renewalOf(caller, false, all, now)).toEqual({ roles: ['cell'], left: [server, older] });
   });
 
-  test('of a cell ends none', () => {
+  test('invalidates no certificates for a regular cell', () => {
     const cell = { ...caller, roles: ['cell'], serial: '01' } as const;
     expect(renewalOf(cell, false, all, now)).toEqual({ roles: ['cell'], left: [] });
   });

@@ -1,19 +1,17 @@
 /**
- * How a host joins a cluster: the protocol, and the decisions of both sides. Two thin shells do the rest:
- * src/daemon/joining.ts on the new host, and src/server/auth/joining.ts on the server that answers.
- *
- * 1. An admin makes a join token. Its text is `SKEP1-<SHA-256 of the cluster's CA>-<id>-<secret>`. The store
- *    keeps only a hash of the secret.
- * 2. The new host makes its keys and writes them to its disk. It reads the CA's certificate from a server, and
- *    compares the hash. Only then does it send the secret, and a certificate request for each key: `joinRequest`.
- * 3. The server checks the token and the name: `admit`. It signs the certificates. One transaction writes their
- *    record, the used token, and an event.
- * 4. The host writes the certificates to its disk: `joinedHost`. If it lost the answer, it asks again with the same
- *    keys. This does not use up the token.
- * 5. From now on, the certificate says who the host is. The host renews it for a new key: `renewalOf`.
- *    When it has expired, returning.ts decides.
- *
- * A new server then joins the etcd of the others: src/daemon/etcd-joining.ts.
+ * The join protocol and the decision logic for both sides. I/O is in src/daemon/joining.ts (new host) and
+ * src/server/auth/joining.ts (server).
+ * 1. An admin creates a join token: `SKEP1-<SHA-256 of the cluster's CA>-<id>-<secret>`. The store keeps only a hash of
+ * the secret.
+ * 2. The new host generates and saves its keys, fetches the CA certificate from a server and checks its hash. Only then
+ * does it send the secret and a certificate request for each key (`joinRequest`).
+ * 3. The server checks the token and name (`admit`) and signs the certificates. One transaction writes their record,
+ * the updated token and an event.
+ * 4. The host saves the certificates (`joinedHost`). If the response is lost, it retries with the same keys, which does
+ * not consume another token use.
+ * 5. The certificate now identifies the host, which renews it with a new key (`renewalOf`). returning.ts handles
+ * expired certificates.
+ * A new server then joins the etcd cluster: see src/daemon/etcd-joining.ts.
  */
 import { SkepError } from '../../base/core/errors.ts';
 import { type Rng, randomName } from '../../base/core/rng.ts';
@@ -41,7 +39,7 @@ export interface TokenText {
 const alphabet = 'abcdefghijklmnopqrstuvwxyz234567';
 const pinBytes = 32;
 const idLength = 8;
-/** 26 of 36 characters are 134 bits. */
+/** 26 characters from an alphabet of 36 give 134 bits. */
 const secretLength = 26;
 
 export const newTokenId = (rng: Rng): string => randomName(rng, idLength);
@@ -101,7 +99,7 @@ function fromBase32(text: string): Uint8Array {
 
 export interface JoiningKeys {
   readonly key: string;
-  /** For etcd. A cell has it too, but does not use it. */
+  /** The key for etcd. Regular cells generate one too, but do not use it. */
   readonly storeKey: string;
 }
 
@@ -128,7 +126,7 @@ export function joinedHost(answer: IssuedHost, { key, storeKey }: JoiningKeys) {
   };
 }
 
-// The server that answers.
+// The server side.
 
 /** The roles in the certificate. The host of a server also runs containers. */
 export const rolesFor: Readonly<Record<TokenRole, readonly Role[]>> = {
@@ -145,7 +143,7 @@ export interface Applicant {
   readonly hasSecret: boolean;
 }
 
-/** What the store has about an applicant. */
+/** The stored records relevant to a joining host. */
 export interface KnownApplicant {
   readonly token: JoinToken | undefined;
   /** The newest certificate of a host with this name. */
@@ -153,8 +151,8 @@ export interface KnownApplicant {
 }
 
 /**
- * Decides whether a host may join. Returns the token as it must be stored now, with one use less. Returns undefined
- * when the host has joined already and lost the answer: then the token stays as it is. Throws the refusal.
+ * Throws unless the host may join. Returns the token to store, with one fewer use. Returns undefined, leaving the token
+ * unchanged, if the host has already joined and is retrying after a lost response.
  */
 export function admit(
   { name, role, keyHash, hasSecret }: Applicant,
@@ -186,15 +184,15 @@ function nameTaken(name: CellId, { serial, notAfter }: CertificateRecord): SkepE
   });
 }
 
-/** How many tries may fail within a minute, from one address and from all together. */
+/** The maximum number of failed attempts per minute, per address and overall. */
 const failuresMax = { fromOne: 10, together: 60 };
 const windowMs = 60_000;
 
-/** Counts tries that failed. Nobody can guess a token. This only keeps an attacker from filling the log. */
+/** Rate-limits failed joins. Tokens cannot be guessed, so this only stops an attacker from flooding the log. */
 export class FailedJoins {
   #failed: { readonly at: number; readonly from: string }[] = [];
 
-  /** Throws `Busy` after too many failed tries. */
+  /** Throws `Busy` after too many failed attempts. */
   check(from: string, now: number): void {
     this.#failed = this.#failed.filter(({ at }) => at > now - windowMs);
     const mine = this.#failed.filter((one) => one.from === from).length;
@@ -227,8 +225,8 @@ export interface Renewal {
 }
 
 /**
- * What a host gets that renews its certificate. A host that asks for no certificate for etcd is not a server any more.
- * @param certificates all certificates of the cluster
+ * Determines the result of a host's renewal. A host that does not request an etcd certificate is no longer a server.
+ * @param certificates all of the cluster's certificates
  */
 export function renewalOf(
   { name, roles, serial }: Pick<Caller, 'name' | 'roles' | 'serial'>,

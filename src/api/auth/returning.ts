@@ -1,16 +1,16 @@
 /**
- * Decides whether a host whose certificate has expired may return without a token. It is an allow-list: the store must
- * list the host's key as that of a current member. So a revocation need not be remembered: it deletes that entry.
+ * Decides whether a host with an expired certificate may rejoin without a token. The store acts as an allowlist of
+ * current members' keys. Revoking a host deletes its entry, so revocations need not be retained.
  */
 import { SkepError } from '../../base/core/errors.ts';
 import { type CertificateRecord, lifeMs } from '../../model/auth.ts';
 import type { Millis } from '../../model/ids.ts';
 
-/** What the store has about a host. */
+/** The stored state of a host. */
 export interface Listed {
   /** Its newest certificate. */
   readonly record: CertificateRecord;
-  /** Nobody has removed or forgotten it. */
+  /** The host has not been removed or forgotten. */
   readonly isMember: boolean;
 }
 
@@ -20,13 +20,13 @@ export interface TrustNow {
   readonly restoredAt: Millis | undefined;
 }
 
-/** When its right to return ends. */
+/** The deadline for rejoining without a token. */
 export const returnEndOf = ({ issuedAt }: CertificateRecord): Millis => issuedAt + lifeMs.absence;
 
 export const isOfValidCa = ({ authority }: CertificateRecord, { authorities }: TrustNow): boolean =>
   authority !== undefined && authorities.includes(authority);
 
-/** Undefined: it may return. */
+/** Returns why the host may not rejoin, or undefined if it may. */
 export function whyNoReturn({ record, isMember }: Listed, trust: TrustNow, now: Millis): string | undefined {
   if (!isMember) return 'the host is no longer a cluster member';
   if (!isOfValidCa(record, trust)) return 'the CAs were rotated while the host was down';
@@ -41,13 +41,13 @@ export const addAgain = (name: string): string => `skep host add root@${name}`;
 
 export interface Returner {
   readonly name: string;
-  /** Hash of the key that it has proved to hold. */
+  /** Hash of the key that the host proved it holds. */
   readonly keyHash: string;
-  /** Whether the cluster counts it among its servers. */
+  /** Whether the host is one of the cluster's servers. */
   readonly isServer: boolean;
 }
 
-/** Throws the refusal. Whoever lacks the listed key learns nothing about the host. */
+/** Throws unless the host may rejoin. A caller without the listed key learns nothing about the host. */
 export function checkReturn(
   { name, keyHash, isServer }: Returner,
   listed: Listed | undefined,

@@ -1,4 +1,4 @@
-/** The routes about servers. */
+/** Routes for managing servers. */
 
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';

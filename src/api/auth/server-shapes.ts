@@ -1,11 +1,11 @@
-/** Input and output of the routes about servers, and the messages of an upgrade. */
+/** Request and response schemas for the server routes, and upgrade messages. */
 import { z } from 'zod';
 import { brainSettingsSchema } from '../../model/cell-spec.ts';
 import { quorumSchema } from '../../model/quorum.ts';
 
-// An upgrade goes over a stream between `skep upgrade` and the agent of a host. The client sends one order as JSON, and
-// for `install` and `check` the bytes of the release file. The agent answers with one report. The install.sh on the
-// host verifies the release with the key that it has.
+// An upgrade uses a stream between `skep upgrade` and a host's agent. The client sends one JSON command, followed by
+// the release file for `install` and `check`. The agent responds with one report. The host's install.sh verifies the
+// release with its own key.
 
 export const upgradeActionSchema = z.enum(['install', 'check', 'rollback', 'last']);
 export type UpgradeAction = z.infer<typeof upgradeActionSchema>;
@@ -23,14 +23,17 @@ export const upgradeOrderSchema = z.discriminatedUnion('action', [
   z.strictObject({ action: z.literal('install'), ...file }),
   /** Checks whether the release could be installed. Changes nothing. */
   z.strictObject({ action: z.literal('check'), ...file }),
-  /** Rolls back to the release before. */
+  /** Rolls back to the previous release. */
   z.strictObject({ action: z.literal('rollback') }),
-  /** How the last upgrade ended. The client asks this after the agent has restarted. */
+  /** Returns the result of the last upgrade. The client requests it after the agent restarts. */
   z.strictObject({ action: z.literal('last') }),
 ]);
 export type UpgradeOrder = z.infer<typeof upgradeOrderSchema>;
 
-/** The end of install.sh: its exit status (0: done, 4 and 5: refused, 10 and above: rolled back) and its last lines. */
+/**
+ * The result of install.sh: its exit status (0: done, 4 and 5: refused, 10 and above: rolled back) and last output
+ * lines.
+ */
 export const upgradeReportSchema = z.object({ code: z.number().int(), lines: z.array(z.string()) });
 export type UpgradeReport = z.infer<typeof upgradeReportSchema>;
 
@@ -42,11 +45,11 @@ export const newerRecordsSchema = z.object({
   volumes: names,
   settings: names,
   https: names,
-  /** The channels of alerts. */
+  /** Alert channels. */
   alerts: names,
   sinks: names,
   schedules: names.default([]),
-  /** The applications that follow a repository. */
+  /** Applications deployed from a Git repository. */
   follows: names.default([]),
   /** The keys of records of any other kind. */
   others: names.default([]),
@@ -59,24 +62,24 @@ const { autoServers, wantedServers, serverReplaceAfterMs } = brainSettingsSchema
 const serverRowSchema = z.object({
   server: z.string(),
   role: z.enum(['voter', 'learner']),
-  /** `true`: its etcd answers the server that was asked. */
+  /** True if its etcd is reachable from the responding server. */
   isReachable: z.boolean(),
-  /** `true`: it answers, but is cut off from the others, so its vote does not count. */
+  /** True if it responds but is cut off from the other servers, so it does not count towards quorum. */
   isBehind: z.boolean().optional(),
   /** Healthy servers whose etcd peer port it cannot connect to. Absent if there are none. */
   unreachablePeers: z.array(z.string()).optional(),
   /** `true` if its connections to the other servers could not be checked, because its agent is too old or did not respond. */
   arePeersUnchecked: z.boolean().optional(),
   isLeader: z.boolean(),
-  /** `true`: its etcd has yet to restart, to learn of a revoked certificate. */
+  /** True if its etcd still needs a restart to pick up a certificate revocation. */
   isRestartDue: z.boolean().optional(),
-  /** Since when it is silent, as the leader sees it. */
+  /** When it stopped responding, as seen by the leader. */
   silentSince: z.number().optional(),
   raftTerm: z.number().optional(),
   dbSizeBytes: z.number().optional(),
-  /** How many entries of the Raft log it is behind the furthest member. */
+  /** Number of Raft log entries behind the most up-to-date member. */
   lag: z.number().optional(),
-  /** Since when it is a server. Absent until it has announced itself. */
+  /** When it became a server. Omitted until it has announced itself. */
   since: z.number().optional(),
   apiAddress: z.string().optional(),
   version: z.string().optional(),
@@ -89,11 +92,11 @@ export type ServerRow = z.infer<typeof serverRowSchema>;
 const standbySchema = z.object({
   host: z.string(),
   canServe: z.boolean(),
-  /** Why it does not become one by itself. */
+  /** Why it is not promoted automatically. */
   reason: z.string().optional(),
 });
 
-/** The current change of the servers, the next one and the last one. */
+/** The current, next and last server membership changes. */
 export const quorumViewSchema = z.object({
   change: change.optional(),
   next: next.optional(),
@@ -102,7 +105,7 @@ export const quorumViewSchema = z.object({
 export type QuorumView = z.infer<typeof quorumViewSchema>;
 
 export const serversSchema = z.object({
-  /** The server that answered. */
+  /** The responding server. */
   server: z.string(),
   now: z.number(),
   rows: z.array(serverRowSchema),
@@ -125,7 +128,7 @@ export const autoServersSchema = z.strictObject({
   replaceAfterMs: serverReplaceAfterMs.unwrap().optional(),
 });
 
-/** The size of a server's store before and after. */
+/** The size of a server's etcd database before and after defragmentation. */
 export const defragmentedSchema = z.object({
   server: z.string(),
   beforeBytes: z.number(),

@@ -1,14 +1,14 @@
-/** Routes for the backups of the whole cluster. No answer holds a password or a login. */
+/** Routes for cluster backups. Responses never include passwords or credentials. */
 import { z } from 'zod';
 import { gapSchema, targetLoginSchema } from '../../model/backup-manifest.ts';
 import { clusterBackupSchema, clusterBackupSettingsSchema } from '../../model/cluster-backup.ts';
 import { paths } from '../paths.ts';
 import { volumeParams } from '../volumes/volume-routes.ts';
 
-/** Whoever has a backup can guess without a limit. */
+/** Anyone with a copy of a backup can make unlimited guesses offline. */
 export const passphraseMinChars = 12;
 
-/** restic drops spaces at both ends of a password that it reads from a file, but not of one that is typed. */
+/** restic trims a password read from a file, but not one that is typed. */
 export const passphraseSchema = z
   .string()
   .min(passphraseMinChars, `must be at least ${passphraseMinChars} characters long`)
@@ -43,13 +43,13 @@ const planSchema = z.object({
 export type BackupPlan = z.infer<typeof planSchema>;
 
 const viewSchema = z.object({
-  /** Absent: the cluster has no target. */
+  /** Omitted if the cluster has no backup target. */
   backup: clusterBackupSchema.optional(),
   /** When the next backup is due. */
   nextAt: z.number().optional(),
-  /** What the run does now. */
+  /** The current step of the running backup. */
   doing: z.string().optional(),
-  /** What a loss of all hosts would cost now. */
+  /** What would be lost if all hosts failed now. */
   loss: z.string(),
 });
 export type ClusterBackupView = z.infer<typeof viewSchema>;
@@ -60,7 +60,7 @@ const rowSchema = z.object({
   volumes: z.number().int(),
   images: z.number().int(),
   bytes: z.number(),
-  /** How many volumes and images it should hold, and lacks or has from an earlier time. */
+  /** Number of volumes and images that are missing from the backup or date from an earlier one. */
   failures: z.number().int(),
   /** Known damage and missing data. Each also counts as a failure. */
   faults: z.array(z.string()).optional(),

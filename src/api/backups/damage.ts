@@ -1,4 +1,4 @@
-/** Tells a damaged repository from one that is only busy or slow. */
+/** Distinguishes a damaged repository from one that is only busy or slow. */
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { storePath } from '../../model/backup-manifest.ts';
 import { parseTarget } from '../../model/backup-target.ts';
@@ -12,7 +12,7 @@ export const damageError = (message: string): SkepError =>
 export const reportsDamage = (error: unknown): boolean =>
   error instanceof SkepError && error.code === 'Unavailable' && error.field === 'repository';
 
-/** For an error from the check of a repository that has just been listed. */
+/** Treats a failed check as damage. Use only for a repository that was just listed successfully. */
 export function asDamage(error: unknown): unknown {
   if (error instanceof SkepError && error.code !== 'Unavailable') return error;
   return damageError(`the repository is damaged: ${messageOf(error)}`);

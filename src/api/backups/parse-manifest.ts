@@ -1,4 +1,4 @@
-/** Reads the manifest of a backup of the cluster. */
+/** Parses the manifest of a cluster backup. */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Manifest, manifestFormat, manifestSchema } from '../../model/backup-manifest.ts';
@@ -6,7 +6,7 @@ import { newestFormat } from '../../model/capabilities.ts';
 
 const headSchema = manifestSchema.pick({ release: true, storeFormat: true }).extend({ format: z.number() });
 
-/** Throws when it is damaged, or of a release whose records this one would not read. */
+/** Throws if the manifest is damaged, or is from a newer release whose records this one cannot read. */
 export function parseManifest(text: string): Manifest {
   const json = jsonOrNothing(text);
   const head = headSchema.safeParse(json).data;

@@ -1,8 +1,8 @@
-/** What a server tells the cell that is to send the callback of a task, and what the cell answers. */
+/** The request that asks a cell to send a task's callback, and the cell's response. */
 import { z } from 'zod';
 import { taskSpecSchema } from '../../model/task.ts';
 
-/** What decides where the container of a task may connect to. The cell may be one that never had the task. */
+/** The fields that determine what a task's container may connect to. The cell may never have run the task. */
 export const reachSchema = z.object(
   taskSpecSchema.pick({
     guid: true,
@@ -18,7 +18,7 @@ export const reachSchema = z.object(
   }).shape,
 );
 
-/** One round. Only cells that know the word `callbacks` get it. */
+/** One round of delivery. Sent only to cells with the `callbacks` capability. */
 export const callbackRequestSchema = z.object({
   kind: z.literal('callback'),
   task: reachSchema,

@@ -1,7 +1,6 @@
 /**
- * The messages between a cell and a server. The cell connects to every server over a WebSocket. Messages are JSON
- * objects with a `type`. A request of the cell has an `id`, which the `response` repeats. The cell may send every
- * request again, to any server.
+ * The protocol between cells and servers. A cell opens a WebSocket to every server. Messages are JSON objects with a
+ * `type`. Each request has an `id`, which the `response` echoes. A cell may retry any request on any server.
  */
 
 import { z } from 'zod';
@@ -42,10 +41,7 @@ export const cellProtocolVersion = 1;
 /** The path where cells connect: `GET /v1/cell/session?cell=ID&protocol=1`, upgraded to a WebSocket. */
 export const cellLinkPath = '/v1/cell/session';
 
-/**
- * Codes for the end of a connection. `goingAway` says that it ends on purpose, so the other end need not wait to notice
- * it.
- */
+/** WebSocket close codes. `goingAway` signals a deliberate close, so the peer need not wait for a timeout. */
 export const linkCodes = { replaced: 4001, malformed: 4400, unready: 4503, goingAway: 1001 } as const;
 /** The path where a cell opens a stream that it was asked for: `…/ID`. */
 export const cellStreamPath = '/v1/cell/streams/';
@@ -56,15 +52,15 @@ const instanceRef = {
   instanceGuid: instanceGuidSchema,
 };
 
-/** When the container started, by the clock of the cell. Older cells do not send it. */
+/** The container's start time by the cell's clock. Omitted by older cells. */
 const startedAt = z.number().optional();
 /** `definitionOf` the LRP when the container was created. */
 const definition = z.string().max(256).optional();
 
-/** The reason for programs. Older releases ignore it. */
+/** The machine-readable reason. Older releases ignore it. */
 const crashCause = reportedCauseSchema.optional();
 
-/** Parameters and result of each request of a cell. */
+/** The parameters and result of each cell request. */
 export const cellRequests = {
   /**
    * Writes the presence under a new lease, or under the given one if it is still valid. `ttlMs` asks for a longer
@@ -79,11 +75,11 @@ export const cellRequests = {
     result: z.object({ leaseId: z.string(), ttlMs: z.number(), revision: z.number() }),
   },
   /**
-   * Extends the lease. Answers `ResourceNotFound` when the lease has ended, or when the stored presence is not the one
-   * of `revision`, because an older `register` arrived later. Then the cell must register again.
+   * Extends the lease. Fails with `ResourceNotFound` if the lease has expired, or if a delayed older `register`
+   * replaced the presence at `revision`. The cell must then register again.
    */
   heartbeat: { params: z.object({ leaseId: z.string(), revision: z.number() }), result: z.object({}) },
-  /** After a restore of the store. `ResourceConflict`: the instance must wait, and the message says why. */
+  /** Used after a store restore. Fails with `ResourceConflict` and a reason if the instance must wait. */
   mayStart: { params: z.object(instanceRef), result: z.object({}) },
   /** Asks what an instance with a `dependencyDepth` must wait for. Without a `reason`, it can start. */
   unmetDependency: {
@@ -94,7 +90,7 @@ export const cellRequests = {
     }),
     result: z.object({ reason: z.string().optional() }),
   },
-  /** The instance runs, or something about it changed. `ActualLRPCannotBeStarted`: the cell must stop it. */
+  /** Reports that the instance is running or has changed. On `ActualLRPCannotBeStarted`, the cell must stop it. */
   started: {
     params: z.object({
       ...instanceRef,
@@ -113,22 +109,22 @@ export const cellRequests = {
     result: z.object({}),
   },
   /**
-   * It ended by itself or never ran. `ActualLRPCannotBeCrashed` or `ResourceNotFound`: the cell only removes the
-   * container.
+   * Reports that the instance exited or failed to start. On `ActualLRPCannotBeCrashed` or `ResourceNotFound`, the cell
+   * only removes the container.
    */
   crashed: { params: z.object({ ...instanceRef, reason: z.string(), crashCause }), result: z.object({}) },
-  /** The container was stopped as told, so the record can be deleted. */
+  /** Reports that the container was stopped as requested, so its record can be deleted. */
   stopped: {
     params: z.object({
       ...instanceRef,
-      /** It did not end within this time after SIGTERM, so it was killed. */
+      /** Set if it was killed because it did not exit within this time after SIGTERM. */
       killedAfterMs: z.number().optional(),
     }),
     result: z.object({}),
   },
-  /** The value of a secret or file, as an instance or a task of this cell names it. */
+  /** Fetches the value of a secret or file referenced by an instance or task on this cell. */
   secret: secretRequest,
-  /** PENDING → RUNNING. The cell may create the container only after the answer. */
+  /** PENDING → RUNNING. The cell must wait for the response before creating the container. */
   startTask: { params: z.object({ guid: taskGuidSchema, attempt: z.string() }), result: z.object({}) },
   completeTask: {
     params: z.object({
@@ -152,12 +148,13 @@ export const cellRequests = {
     result: z.object({}),
   },
   /**
-   * Asks which of these containers the cell should keep. The answer comes from a majority of the servers. The cell
-   * stops and removes those that are not listed. After a restore, unknown containers are listed too. `epoch` is the time
-   * of the last restore, if the list is complete. Absent: there may be more, or the cell is older. `kept`: crashed containers
-   * that are there only for their logs. The answer names those whose LRP exists. Older servers do not answer that.
-   * `images`: what the cell would remove, because its disk is full. The answer names those that are needed. Absent there:
-   * the server cannot tell.
+   * Asks which containers to keep, using a quorum read. The cell stops and removes any that the response omits. After a
+   * restore, unknown containers are kept too.
+   * `epoch`: the time of the last restore. Omitted if the list may be incomplete, and by older cells.
+   * `kept`: crashed containers retained for their logs. The response lists those whose LRP exists; older servers omit
+   * it.
+   * `images`: images that the cell would remove to free disk space. The response lists those still needed, or omits the
+   * field if the server cannot tell.
    */
   confirm: {
     params: z.object({
@@ -168,7 +165,7 @@ export const cellRequests = {
             guid: taskGuidSchema,
             attempt: z.string(),
             startedAt,
-            /** Only its log is left. Older cells do not say so. */
+            /** Only the task's log remains. Omitted by older cells. */
             hasEnded: z.boolean().optional(),
           }),
         )
@@ -185,21 +182,21 @@ export const cellRequests = {
       tasks: z.array(z.string()),
       kept: z.array(z.string()).optional(),
       images: z.array(z.string()).optional(),
-      /** Only older definitions name these. They go after those that nothing names. */
+      /** Images that only older definitions reference. They are removed after unreferenced images. */
       olderImages: z.array(z.string()).optional(),
     }),
   },
   certificate: certificateRequest,
-  /** Whether a request of a route is open that may be at an instance of this LRP, which is about to stop. */
+  /** Asks whether a routed request may still be in flight to a stopping instance of this LRP. */
   openRequests: {
     params: z.object({ guid: processGuidSchema, stoppingForMs: z.number().min(0) }),
-    /** `count` is absent when an edge host does not tell. */
+    /** `count` is omitted if an edge host does not report it. */
     result: z.object({ isOpen: z.boolean(), waitMs: z.number(), count: z.number().optional() }),
   },
   sources: sourcesRequest,
   sink: sinkRequest,
   ...volumeRequests,
-  /** A console began, was joined again or ended. The event log gets one line, however often this is sent. */
+  /** Reports that a console was opened, resumed or closed. Retries do not create duplicate events. */
   consoleEvent: {
     params: z.object({
       type: z.enum(['console.opened', 'console.resumed', 'console.closed']),
@@ -224,7 +221,7 @@ export const cellMessageSchema = z.object({
   method: z.enum(Object.keys(cellRequests) as [CellRequestName, ...CellRequestName[]]),
   params: z.unknown(),
 });
-/** What a cell asks. */
+/** A request from a cell. */
 export type CellMessage = z.infer<typeof cellMessageSchema>;
 
 /** An instance that the cell must run, with its definition. With `actual.retire` the cell must stop it. */
@@ -235,7 +232,7 @@ export const assignedLrpSchema = z.object({
   secretsStamp: z.string().optional(),
   /** Only with `completes`. */
   run: runOrderSchema.optional(),
-  /** Its definition may be older than its data, so the cell asks `mayStart` first. */
+  /** The definition may be older than its data, so the cell calls `mayStart` first. */
   asksFirst: z.boolean().optional(),
   /** Set if it writes to volumes: the hostname recorded with them, and whether all of them have it. */
   hostname: z.object({ name: hostnameSchema.optional(), isRecorded: z.boolean() }).optional(),
@@ -259,7 +256,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
     since: z.number().optional(),
     /** The container that crashed before this one, if the cell still has it. */
     previous: z.boolean().default(false),
-    /** The index whose log is wanted. With an `instanceGuid` of '', it has only a crashed container now. */
+    /** The instance whose log to read. If `instanceGuid` is '', it currently has only a crashed container. */
     instance: z.object({ guid: z.string(), index: z.number().int().min(0) }).optional(),
     sidecar: z.string().optional(),
   }),
@@ -275,9 +272,9 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   }),
   z.object({ kind: z.literal('attach'), instanceGuid: z.string(), stdin: z.boolean() }),
   /**
-   * Frames with metrics until the client leaves. Without `instanceGuid`: of the host and all its containers. With
-   * `kept`: one frame with the last minutes of the containers in `of`, or else of the heaviest ones. This has no kind of
-   * its own, because old cells disconnect when they get an unknown kind. They ignore `kept` and send the first frame.
+   * Streams metrics until the client disconnects. Without `instanceGuid`, covers the host and all its containers. With
+   * `kept`, sends one frame with the last few minutes for the containers in `of`, or else the busiest ones. `kept` is
+   * not a separate kind because old cells disconnect on unknown kinds. They ignore it and send a regular frame.
    */
   z.object({
     kind: z.literal('stats'),
@@ -286,28 +283,28 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
     /** One frame with the metrics of a period. Older cells ignore this too. */
     history: historyAskSchema.optional(),
   }),
-  /** Begins a console. With `session` it joins an existing one, and most other fields are ignored. */
+  /** Starts a console. With `session`, attaches to an existing one and ignores most other fields. */
   z.object({
     kind: z.literal('console'),
     instanceGuid: z.string(),
     session: consoleSessionSchema.optional(),
     watch: z.boolean(),
-    /** Empty: a login shell. */
+    /** Empty for a login shell. */
     args: z.array(z.string()),
     user: z.string().optional(),
     size: sizeSchema.optional(),
-    /** `true`: a login shell on the host itself, if the settings of the cell allow it. */
+    /** Opens a login shell on the host itself, if its settings allow that. */
     host: z.boolean().optional(),
-    /** Whether the caller may open such a shell. Without it no host shell is begun, joined or listed. */
+    /** Whether the caller may use host shells. Required to start, attach to or list them. */
     mayEnterHost: z.boolean().optional(),
-    /** Who asks, and through which server, for the event log. */
+    /** The caller and the server they connected through, for the event log. */
     by: z.string(),
     via: z.string(),
   }),
   /**
-   * One frame with the consoles of an instance or, without `instanceGuid`, of the whole cell. With `doing`: one frame
-   * that says what the cell is doing with the instance, or with `instance`, if it has no container now. This has no kind of its own, because old cells disconnect when
-   * they get an unknown kind. Such a cell answers with its consoles, which shows that it is old.
+   * One frame with an instance's consoles, or the whole cell's without `instanceGuid`. With `doing`, reports the cell's
+   * current activity for the instance, identified by `instance` if it has no container. `doing` is not a separate kind
+   * because old cells disconnect on unknown kinds. They respond with their consoles instead.
    */
   z.object({
     kind: z.literal('consoles'),
@@ -318,8 +315,8 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   /** An upgrade of this host. `action` is what the event log recorded, and `by` who asked for it. */
   z.object({ kind: z.literal('upgrade'), action: upgradeActionSchema, by: z.string() }),
   /**
-   * Asks the host to become a server. It gets a server's certificates with `token` (absent without TLS) and joins
-   * through `servers`. It answers when it has begun. Only hosts that can be a server are asked.
+   * Asks an eligible host to become a server. It obtains server certificates with `token` (omitted without TLS), joins
+   * through `servers`, and responds once it has started doing so.
    */
   z.object({
     kind: z.literal('serve'),
@@ -327,9 +324,9 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
     servers: z.array(z.string()).max(64),
     by: z.string(),
   }),
-  /** One frame with what the doctor of the cell finds. */
+  /** One frame with the results of the cell's doctor checks. */
   z.object({ kind: z.literal('doctor') }),
-  /** Frames with the messages of a search in the stored logs, as lines of JSON. */
+  /** Streams the results of a search of stored logs, as JSON lines. */
   logSearchRequestSchema,
   ...imageQuestions,
   ...useQuestions,
@@ -339,7 +336,10 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   sinkTestRequest,
   rebootRequest,
   prepareRequest,
-  /** `list`: one frame that says which of the images the cell has. The others move one image: see base/image-wire.ts. */
+  /**
+   * `list` returns one frame with the images that the cell has. The other actions transfer one image: see
+   * base/image-wire.ts.
+   */
   z.object({
     kind: z.literal('imageCopy'),
     action: z.enum(['list', 'send', 'receive']),
@@ -376,15 +376,15 @@ export const serverMessageSchema = z.discriminatedUnion('type', [
     clusterId: z.string(),
     server: z.string(),
     servers: z.array(z.string()),
-    /** The trust epoch of the cluster. A cell with an older certificate renews it. Absent: 0. */
+    /** The cluster's trust epoch, 0 by default. A cell with an older certificate renews it. */
     trust: z.number().int().optional(),
-    /** `true`: the server takes `figures`. Absent: it is older. */
+    /** True if the server accepts `figures` messages. Omitted by older servers. */
     figures: z.boolean().optional(),
-    /** `true`: the server sends the list of services to a cell that sends `routing`. Absent: it is older. */
+    /** True if the server sends the service list to cells that send `routing`. Omitted by older servers. */
     services: z.boolean().optional(),
-    /** `true`: the server knows the method `openRequests`. Absent: it is older, and would disconnect. */
+    /** True if the server supports `openRequests`. Older servers omit this and would disconnect on that method. */
     openRequests: z.boolean().optional(),
-    /** Absent: the server is older, and would disconnect at a word about sinks. */
+    /** Older servers omit this and would disconnect on any message about sinks. */
     sinks: sinkListSchema.optional(),
   }),
   z.object({
@@ -394,10 +394,10 @@ export const serverMessageSchema = z.discriminatedUnion('type', [
     error: z.custom<ErrorBody>((value) => typeof value === 'object' && value !== null).optional(),
   }),
   /**
-   * What the cell must run at a revision of the store. `full`: this replaces everything. Otherwise `lrps` and `tasks`
-   * are new or changed, and `gone` lists what is no longer assigned. The cell ignores a lower revision than it has seen
-   * from any server, unless `epoch` is higher. This is the time of the last restore, after which revisions began again.
-   * Absent `epoch`: 0.
+   * What the cell must run as of a store revision. With `full`, replaces all assignments. Otherwise `lrps` and `tasks`
+   * are new or changed, and `gone` lists removals. The cell ignores revisions lower than one it has seen from any
+   * server, unless `epoch` is higher. `epoch` is the time of the last restore, which resets revisions, and defaults to
+   * 0.
    */
   z.object({
     type: z.literal('assignments'),
@@ -407,7 +407,7 @@ export const serverMessageSchema = z.discriminatedUnion('type', [
     lrps: z.array(assignedLrpSchema),
     tasks: z.array(taskSchema),
     gone: z.array(z.string()),
-    /** Absent: as before, or none with `full`. */
+    /** If omitted, volumes are unchanged or, with `full`, empty. */
     volumes: assignedVolumesSchema.optional(),
     /** The requests that have changed these LRPs and tasks lately. Older cells ignore it. */
     requests: z
@@ -415,8 +415,8 @@ export const serverMessageSchema = z.discriminatedUnion('type', [
       .optional(),
   }),
   /**
-   * Asks the cell to measure these containers, or its host, every 2 s for some time, because somebody looks at them.
-   * Only cells that have sent `figures` on this connection get it, because others disconnect.
+   * Asks the cell to temporarily measure these containers or its host every 2 s, because a user is watching. Sent only
+   * to cells that have sent `figures` on this connection, because others would disconnect.
    */
   z.object({ type: z.literal('measure'), ...measureOrder.shape }),
   servicesMessageSchema,
@@ -431,5 +431,5 @@ export const serverMessageSchema = z.discriminatedUnion('type', [
 export type ServerMessage = z.infer<typeof serverMessageSchema>;
 export type Assignments = Extract<ServerMessage, { type: 'assignments' }>;
 
-/** The cell that connects. */
+/** Identifies the connecting cell. */
 export const cellLinkQuerySchema = z.object({ cell: cellIdSchema, protocol: z.coerce.number().int() });

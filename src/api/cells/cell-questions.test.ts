@@ -3,7 +3,7 @@ import { cellQuestions, type QuestionName } from './cell-questions.ts';
 
 const foreign = (text: string): string => `{"kind":"volume","ask":{"action":"foreign","foreign":${text}}}`;
 
-/** Cells of older releases read these texts. */
+/** Cells on older releases depend on these wire formats. */
 test.each<[QuestionName, object, string]>([
   ['doing', { instanceGuid: 'i' }, '{"kind":"consoles","instanceGuid":"i","doing":true}'],
   ['usage', {}, '{"kind":"stats","kept":{}}'],
@@ -29,6 +29,6 @@ test.each<[QuestionName, object, string]>([
   ['engineSurvey', { volumes: [] }, foreign('{"action":"survey","volumes":[]}')],
   ['adoptVolume', { volume: 'v' }, foreign('{"action":"adopt","volume":"v"}')],
   ['swarmSecret', { secret: 's' }, foreign('{"action":"secret","secret":"s"}')],
-])('the question %s with %j travels as before', (name, params, text) => {
+])('keeps the wire format of %s with %j', (name, params, text) => {
   expect(JSON.stringify(cellQuestions[name].request(params as never))).toBe(text);
 });

@@ -1,6 +1,6 @@
 /**
- * What servers ask cells: the request that opens a stream, and the schema of the one frame that answers it. Some
- * questions travel under another kind, because the first cells disconnect when they get a kind that they do not know.
+ * Queries from servers to cells: the request that opens a stream, and the schema of its single response frame. Some
+ * queries reuse another kind, because cells on early releases disconnect on unknown kinds.
  */
 
 import { z } from 'zod';
@@ -52,7 +52,7 @@ export interface Question<Params> {
 type Fields<Kind> = Omit<Extract<StreamRequest, { kind: Kind }>, 'kind'>;
 type ActionFields<Ask, Action> = Omit<Extract<Ask, { action: Action }>, 'action'>;
 
-/** The request of a question that has a kind of its own. */
+/** Builds the request for a query that has its own kind. */
 const ownKind =
   <Kind extends StreamRequest['kind']>(kind: Kind) =>
   (fields: Fields<Kind>) =>
@@ -67,17 +67,17 @@ const aboutMirror =
     aboutVolume({ action: 'mirror', mirror: { action, ...fields } as unknown as MirrorAsk });
 
 export const cellQuestions = {
-  /** What the cell is doing with an instance. An older cell answers with its consoles. */
+  /** The cell's current activity for an instance. Older cells respond with their consoles. */
   doing: {
     request: (about: Omit<Fields<'consoles'>, 'doing'>) => ({ kind: 'consoles', ...about, doing: true }),
     answer: z.union([instanceActivitySchema, consoleListSchema]),
   },
-  /** What containers used in the last minutes. An older cell keeps nothing, and answers with what it measures now. */
+  /** Container usage over the last few minutes. Older cells keep no history and respond with a current sample. */
   usage: {
     request: (kept: NonNullable<Fields<'stats'>['kept']>) => ({ kind: 'stats', kept }),
     answer: z.union([keptUsageSchema, statsSampleSchema]),
   },
-  /** The metrics of a period. An older cell gives its answer to `usage`. */
+  /** The metrics for a period. Older cells respond as they do to `usage`. */
   metrics: {
     request: (history: HistoryAsk) => ({ kind: 'stats', kept: { of: [] }, history }),
     answer: z.union([cellHistorySchema, keptUsageSchema, statsSampleSchema]),
@@ -87,7 +87,7 @@ export const cellQuestions = {
   processes: { request: ownKind('processes'), answer: hostProcessesSchema },
 
   images: { request: ownKind('images'), answer: z.array(storedImageSchema) },
-  /** False: the engine keeps the image. */
+  /** Responds with false if the engine keeps the image. */
   removeImage: { request: ownKind('removeImage'), answer: z.boolean() },
   pruneImages: { request: ownKind('pruneImages'), answer: z.array(storedImageSchema) },
   heldImage: {
@@ -108,10 +108,10 @@ export const cellQuestions = {
     request: ({ images }: { images: string[] }) => ({ kind: 'imageCopy', action: 'list', images }),
     answer: copiesSchema,
   },
-  /** The cell refuses when the registry does not accept the login. */
+  /** Fails if the registry rejects the credentials. */
   login: { request: ownKind('login'), answer: z.object({}) },
 
-  /** The cell refuses when it cannot ask the receiver. */
+  /** Fails if the cell cannot attempt the callback. */
   callback: { request: ownKind('callback'), answer: callbackAnswerSchema },
 
   connections: { request: ownKind('connections'), answer: connectionsAnswerSchema },
@@ -123,7 +123,7 @@ export const cellQuestions = {
   /** Why an edge host cannot take a public address. */
   address: { request: ownKind('address'), answer: z.object({ obstacle: z.string().max(500).optional() }) },
 
-  /** The cell refuses an order that it cannot obey. */
+  /** Fails if the cell cannot carry out the request. */
   reboot: { request: ownKind('reboot'), answer: rebootAnswerSchema },
 
   prepare: { request: ownKind('prepare'), answer: preparedSchema },
@@ -134,7 +134,7 @@ export const cellQuestions = {
     request: (copy: ActionFields<VolumeAsk, 'check'>) => aboutVolume({ action: 'check', ...copy }),
     answer: copyCheckSchema,
   },
-  /** The cell refuses when it cannot use the set. */
+  /** Fails if the cell cannot use the set. */
   setReady: {
     request: (set: ActionFields<VolumeAsk, 'ready'>) => aboutVolume({ action: 'ready', ...set }),
     answer: z.object({}),
@@ -163,7 +163,7 @@ export const cellQuestions = {
     request: (of: ActionFields<VolumeAsk, 'copying'>) => aboutVolume({ action: 'copying', ...of }),
     answer: z.boolean(),
   },
-  /** Whose data a directory of a volume holds. */
+  /** The owner of the data in a volume directory. */
   dataOwner: {
     request: (place: ActionFields<VolumeAsk, 'joined'>) => aboutVolume({ action: 'joined', ...place }),
     answer: z.object({ owner: z.string().optional() }),

@@ -1,4 +1,4 @@
-/** Input and output of the routes about cells, drains and the settings of the brain. */
+/** Request and response schemas for the host, drain and scheduler settings routes. */
 import { z } from 'zod';
 import { brainSettingsSchema, cellLabelsSchema, cellSpecSchema } from '../../model/cell-spec.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -8,26 +8,26 @@ import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 const reason = z.string().max(1_024).default('');
 const maxDeadlineMs = 30 * 86_400_000;
 
-/** A cell that is away. It is listed until it is back or forgotten. */
+/** An offline host. It is listed until it returns or is forgotten. */
 export const lostCellSchema = z.object({
   cellId: cellIdSchema,
   zone: z.string(),
-  /** When it was lost. For a drained cell: when the drain ended. */
+  /** When the host was lost or, for a drained host, when the drain ended. */
   lostAt: z.number(),
-  /** `true`: it has not connected since the restore at `lostAt`. */
+  /** True if the host has not connected since the restore at `lostAt`. */
   isUnheard: z.boolean().optional(),
-  /** Set when the cell was drained before it went off. */
+  /** Set if the host was drained before it went offline. */
   drained: z.object({ by: z.string(), reason: z.string() }).optional(),
 });
 export type AwayCell = z.infer<typeof lostCellSchema>;
 
-/** A running container that the restored state does not know. */
+/** A running container that is missing from the restored state. */
 export const strayViewSchema = z.object({
   guid: z.string(),
-  /** Absent: it is a task. */
+  /** Omitted for a task. */
   index: z.number().int().optional(),
   cellId: cellIdSchema,
-  /** `true`: its cell is away, so nobody knows whether it still runs. */
+  /** True if its host is offline, so the container may no longer be running. */
   isAway: z.boolean().optional(),
 });
 
@@ -47,15 +47,15 @@ export const drainRequestSchema = z.strictObject({
   alongside: z.array(cellIdSchema).max(10_000).default([]),
 });
 
-/** One instance on a drained cell. `queued` comes first and `stopping` last. */
+/** An instance on a draining host. Its state progresses from `queued` to `stopping`. */
 export const drainRowSchema = z.object({
   guid: processGuidSchema,
   index: z.number().int(),
   state: z.enum(['queued', 'waiting', 'starting', 'not ready', 'crashed', 'healthy', 'stopping']),
-  /** The cell of its replacement. */
+  /** The host of its replacement. */
   to: cellIdSchema.optional(),
   why: z.string().optional(),
-  /** `true`: its LRP runs on every cell, so it stops last and nothing replaces it. */
+  /** True if the service runs on every host, so the instance stops last and is not replaced. */
   isLast: z.boolean().optional(),
 });
 export type DrainRow = z.infer<typeof drainRowSchema>;
@@ -63,9 +63,9 @@ export type DrainRow = z.infer<typeof drainRowSchema>;
 export const drainViewSchema = z.object({
   cellId: cellIdSchema,
   present: z.boolean(),
-  /** Since when it is away. Absent: it is present, or the server is older. */
+  /** When the host went offline. Omitted if it is online, and by older servers. */
   away: lostCellSchema.optional(),
-  /** Absent when the cell is neither cordoned nor drained. */
+  /** Omitted if the host is neither cordoned nor drained. */
   spec: cellSpecSchema.optional(),
   left: z.object({
     ordinary: z.number().int(),
@@ -77,13 +77,11 @@ export const drainViewSchema = z.object({
   rows: z.array(drainRowSchema),
   /** How many instances there were when the drain began, if that is known. */
   instances: z.number().int().optional(),
-  /**
-   * How long the rest will take at this speed, in ms. Absent while nothing has left, and when nothing more can leave.
-   */
+  /** Estimated time remaining in ms. Omitted until an instance has moved, and when no more can move. */
   remainingMs: z.number().optional(),
-  /** Before a drain: the updates that it could make fail. `skep host drain` waits for them. Absent: none. */
+  /** Before a drain, any updates that it could cause to fail. `skep host drain` waits for them. */
   updates: z.array(z.string()).optional(),
-  /** `true`: the cell is drained, and nothing is left there. */
+  /** True if the host is fully drained. */
   done: z.boolean(),
 });
 export type DrainView = z.infer<typeof drainViewSchema>;

@@ -1,18 +1,18 @@
 /**
- * Console sessions. A console is a shell that survives the client for some minutes. The cell keeps the process and its
- * last screen, and paints that screen for a client that joins again. Closing the connection only detaches; the control
- * frame `close` ends the session.
+ * Console sessions. A console is a shell that outlives its client by a few minutes. The cell keeps the process and its
+ * last screen, and redraws that screen when a client reattaches. Closing the connection only detaches; the `close`
+ * control frame ends the session.
  */
 import { z } from 'zod';
 
-/** How long a session without a client stays. */
+/** How long a session is kept without a client. */
 export const consoleGraceMs = 10 * 60_000;
 /** How many sessions one cell keeps at once. */
 export const consoleSessionsMax = 64;
 
 /**
- * The name of a session: its cell, a dot and random letters. So a server knows which cell has it. A cell's name may
- * contain dots too, so the last dot counts.
+ * A session ID: the host name, a dot and a random suffix, so that servers can route to the host. Host names may contain
+ * dots, so split at the last one.
  */
 export const consoleSessionSchema = z
   .string()
@@ -26,14 +26,14 @@ export function cellOfConsole(session: string): string {
 
 export const consoleInfoSchema = z.object({
   session: z.string(),
-  /** `web/0`, the name of a task, or the cell of a host shell. */
+  /** `web/0`, a task name, or the host name for a host shell. */
   target: z.string(),
   /** '' for a shell on the host. */
   instanceGuid: z.string(),
-  /** `true`: a shell on the host, and `target` is the cell. */
+  /** True for a host shell, where `target` is the host. */
   host: z.boolean().optional(),
   args: z.array(z.string()),
-  /** Who began it, as in the event log. */
+  /** Who opened the session, as shown in the event log. */
   by: z.string(),
   openedAt: z.number(),
   /** How many clients are attached. */
@@ -57,10 +57,10 @@ export function consoleRuns({ host, args }: ConsoleInfo): string {
 export const consoleListSchema = z.object({ cellId: z.string(), consoles: z.array(consoleInfoSchema) });
 export type ConsoleList = Readonly<z.infer<typeof consoleListSchema>>;
 
-/** What the audit says of a console without a command: in a container, and on a host. */
+/** Audit log descriptions of a console without a command, in a container and on a host. */
 export const loginShells = ['a login shell', 'a login shell on the host itself'];
 
-/** Of a terminal. */
+/** A terminal size. */
 export const sizeSchema = z.object({
   columns: z.number().int().min(1).max(10_000),
   rows: z.number().int().min(1).max(10_000),

@@ -7,15 +7,15 @@ import { z } from 'zod';
 const path = z.string().min(1).max(4_096);
 const port = z.coerce.number().int().min(1).max(65_535);
 
-/** Their part of the query of a stream. */
+/** Stream query parameters for copies and port forwarding. */
 export const copyForwardQuery = {
   /** For copyIn and copyOut: a path in the container. */
   path: path.optional(),
-  /** For copyOut: copies what a symbolic link at `path` leads to. */
+  /** For copyOut: copies the target of a symlink at `path`. */
   followLink: z.stringbool().optional(),
   /** For forward: a TCP port of the container. */
   port: port.optional(),
-  /** For forward: the cell only says whether it would connect. */
+  /** For forward: only checks whether the host would connect. */
   check: z.stringbool().optional(),
 };
 
@@ -36,24 +36,24 @@ export type ForwardRequest = Extract<CopyForwardRequest, { kind: 'forward' }>;
 
 /** What the cell has found at the path of a copy. */
 export const foundPathSchema = z.object({
-  /** Absolute, and after the link that was followed. */
+  /** The absolute path, after following any requested symlink. */
   path: z.string(),
   kind: z.enum(['directory', 'file', 'missing']),
   size: z.number(),
-  /** The mounts of type tmpfs below it. The engine cannot look into them. */
+  /** tmpfs mounts under the path, which the engine cannot access. */
   tmpfs: z.array(z.string()),
 });
 export type FoundPath = Readonly<z.infer<typeof foundPathSchema>>;
 
-/** The codes of the notices of a copy. */
+/** Notice codes for copy streams. */
 export const copyNotices = {
-  /** The file has changed while the engine read it. */
+  /** The file changed while the engine was reading it. */
   changed: 'changed',
-  /** The cell has no room to receive everything first, so the files in the container are written as they come. */
+  /** The host lacks the disk space to stage the upload, so files are written to the container as they arrive. */
   direct: 'direct',
 } as const;
 
-/** Frames of a quarter of this size take half as much processor time again. */
+/** Frames a quarter of this size use 50% more CPU time. */
 export const dataFrameBytes = 512 * 1024;
 
 export const tmpfsHint = 'run tar inside the container instead: skep exec -i NAME -- tar …';

@@ -4,7 +4,7 @@ import { formatBytes } from '../../base/core/text.ts';
 
 export const diskWarnPercent = 85;
 export const diskBadPercent = 95;
-/** Emptier file systems are not searched for other large files. */
+/** File systems below this usage are not searched for other large files. */
 export const searchFromPercent = 70;
 
 /** The name of the consumer that stands for all space that the scan did not attribute. */

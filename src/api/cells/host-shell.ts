@@ -1,10 +1,10 @@
-/** Why a shell on a host is refused. The server, the cell and the terminal UI use the same words. */
+/** Host shell errors, shared by the server, the cell and the terminal UI. */
 import { SkepError } from '../../base/core/errors.ts';
 
 const remedy =
   'set "hostShell: true" under "cell:" in the host\'s agent.yaml and restart the agent, or use ssh';
 
-/** The settings of the cell allow no shell on its host. */
+/** The cell's settings disable host shells. */
 export function hostShellIsOff(cell: string): SkepError {
   const message = `host shells are disabled on ${cell}`;
   return new SkepError('Unauthorized', message, { field: 'cell', hint: remedy });

@@ -1,4 +1,4 @@
-/** How a container ended, and the note that says so at the end of its log. */
+/** Describes how a container exited, for the note at the end of its log. */
 
 import { z } from 'zod';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -7,7 +7,7 @@ import type { Millis } from '../../model/ids.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 
-/** All times are by the clock of the cell. Older cells send at most the exit status. */
+/** All times use the host's clock. Older hosts send at most the exit status. */
 export const logEndSchema = z.object({
   cellId: z.string().optional(),
   /** When it ended. */
@@ -16,16 +16,16 @@ export const logEndSchema = z.object({
   ranMs: z.number().optional(),
   /** The exit status. */
   code: z.number().int().optional(),
-  /** What the exit status does not say, such as why it was stopped. */
+  /** Details beyond the exit status, such as why the container was stopped. */
   reason: z.string().optional(),
-  /** It did not end by itself. */
+  /** The container was stopped instead of exiting on its own. */
   wasStopped: z.boolean().optional(),
-  /** When the instance is started again, if it crashed. */
+  /** When the instance will restart, if it crashed. */
   nextTryAt: z.number().optional(),
 });
 export type LogEnd = z.infer<typeof logEndSchema>;
 
-/** What the record of an instance says. It may still be about the crash before. */
+/** Fields from the instance record, which may still describe the previous crash. */
 type Recorded = Pick<
   ActualLrp,
   'state' | 'since' | 'crashCount' | 'crashCause' | 'crashReason' | 'isFinal' | 'pauseMs'
@@ -33,11 +33,11 @@ type Recorded = Pick<
 
 export interface EndContext {
   readonly name: string;
-  /** Counts unless the cell says its name. */
+  /** The fallback if the cell does not send its name. */
   readonly cellId: string;
   readonly record: Recorded | undefined;
   readonly now: Millis;
-  /** Writes a time of day, such as `22:21:36`. */
+  /** Formats a time of day, such as `22:21:36`. */
   timeOf(at: Millis): string;
 }
 
@@ -62,7 +62,7 @@ function reasonBeside(code: number | undefined, record: Recorded | undefined): s
   return isOutOfMemory ? 'out of memory' : undefined;
 }
 
-/** The servers decide, so their record counts as soon as it has the crash. */
+/** Servers schedule restarts, so their record takes precedence once it includes the crash. */
 function nextTryOf({ nextTryAt }: LogEnd, record: Recorded | undefined): Millis | undefined {
   return record?.state === 'CRASHED' ? nextStartOf(record) : nextTryAt;
 }

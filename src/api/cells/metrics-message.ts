@@ -1,13 +1,13 @@
-/** The message in which a cell tells what it uses. */
+/** The message in which a cell reports its resource usage. */
 import { z } from 'zod';
 import { hostMetricsSchema } from './usage-shapes.ts';
 
-/** More containers fit on no host. */
+/** No host can run more containers than this. */
 const containersMax = 10_000;
 
 /**
- * In tenths, because whole numbers are short. -1: unknown. A schema of numbers would take longer than all the rest of
- * the work with a message.
+ * Values in tenths, because integers serialize compactly, or -1 if unknown. A regular number schema would cost more
+ * than all other processing of the message.
  */
 const tenths = z.custom<readonly number[]>(
   (value) => Array.isArray(value) && value.length <= containersMax && value.every(Number.isInteger),
@@ -15,23 +15,23 @@ const tenths = z.custom<readonly number[]>(
 );
 
 /**
- * What the host and its containers use now. There is no answer. Only servers that say `figures` in their welcome get
- * it, because others disconnect.
+ * Current usage of the host and its containers. Has no response. Sent only to servers that advertise `figures` in their
+ * welcome, because others would disconnect.
  */
 export const metricsMessageSchema = z.object({
   type: z.literal('figures'),
-  /** `true`: these are all containers of the cell. `false`: only some were measured again. */
+  /** True if the message covers all of the cell's containers, and false for a partial update. */
   isAll: z.boolean(),
   host: hostMetricsSchema.optional(),
   /**
-   * Instance guids, and attempts at tasks. The lists below have the same order. Absent: the same as in the last message
-   * about all containers on this connection.
+   * Instance GUIDs and task attempts, in the same order as the lists below. If omitted, unchanged from the last full
+   * message on this connection.
    */
   of: z.array(z.string().max(200)).max(containersMax).optional(),
   /** 1,000 is one core. */
   cpu: tenths,
   memoryMb: tenths,
-  /** Of the limit of the container. */
+  /** Relative to the container's memory limit. */
   memoryPercent: tenths,
 });
 export type MetricsMessage = Readonly<z.infer<typeof metricsMessageSchema>>;

@@ -1,4 +1,4 @@
-/** Asks a cell to get what an instance will need, while the instance before it still runs. */
+/** Asks a cell to prepare what an instance needs while its predecessor is still running. */
 
 import { z } from 'zod';
 import { sourceSchema } from '../../model/registry.ts';
@@ -16,14 +16,17 @@ export const prepareRequest = z.object({
       sources: z.array(sourceSchema).readonly().optional(),
     }),
   ),
-  /** `isMade`: the start makes it when it is missing. */
+  /** `isMade`: the path is created on start if it is missing. */
   hostPaths: z.array(z.object({ source: z.string(), readOnly: z.boolean(), isMade: z.boolean() })),
   grants: directoryGrantsSchema.optional(),
-  /** The ids of the volumes of which the start will make a snapshot. An older cell ignores them. */
+  /** IDs of the volumes that the start will snapshot. Ignored by older cells. */
   snapshots: z.array(z.string()).optional(),
 });
 export type PrepareRequest = z.infer<typeof prepareRequest>;
 
-/** `failure`: why the instance could not start there. A cell that cannot tell now refuses the question. */
+/**
+ * `failure` is why the instance could not start there. If the cell cannot determine that now, the request fails
+ * instead.
+ */
 export const preparedSchema = z.object({ failure: z.string().optional() });
 export type Prepared = z.infer<typeof preparedSchema>;

@@ -1,6 +1,6 @@
 /**
- * Metrics about a host and its containers. A cell measures them only while somebody looks, and sends one sample in each
- * frame of a `stats` stream. Rates are since the last sample.
+ * Host and container metrics. A cell measures them only while a client is watching, and sends one sample per frame of a
+ * `stats` stream. Rates cover the time since the previous sample.
  */
 import { z } from 'zod';
 
@@ -11,18 +11,18 @@ const rate = z.number().min(0);
 
 export const hostSampleSchema = z.object({
   cores: z.number().int(),
-  /** Of all cores together, 0 to 100. */
+  /** Across all cores, from 0 to 100. */
   cpuPercent: z.number(),
   load: z.tuple([z.number(), z.number(), z.number()]),
   memoryBytes: z.number(),
-  /** Without caches that the kernel can free. */
+  /** Excludes caches that the kernel can reclaim. */
   memoryUsedBytes: z.number(),
   swapUsedBytes: z.number(),
   rxBytesPerS: rate,
   txBytesPerS: rate,
   diskReadBytesPerS: rate,
   diskWriteBytesPerS: rate,
-  /** Of the file system with the data of the container engine. */
+  /** Size of the file system that holds the container engine's data. */
   diskBytes: z.number(),
   diskUsedBytes: z.number(),
 });
@@ -33,7 +33,7 @@ export const containerSampleSchema = z.object({
   name: z.string(),
   /** Instance guid, or the attempt of a task. */
   instanceGuid: z.string(),
-  /** 100 is one core: 200 are two busy cores. */
+  /** 100 is one core, so 200 means two busy cores. */
   cpuPercent: z.number(),
   memoryBytes: z.number(),
   /** Absent when there is no limit. */
@@ -49,7 +49,7 @@ export type ContainerSample = Readonly<z.infer<typeof containerSampleSchema>>;
 export const statsSampleSchema = z.object({
   at: z.number(),
   cellId: z.string(),
-  /** Only when the question was about the whole cell. */
+  /** Included only in requests for the whole host. */
   host: hostSampleSchema.optional(),
   containers: z.array(containerSampleSchema),
   /** What could not be measured, and why. '' when nothing is missing. */

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { framePacker, packFrame } from './stream-frames.ts';
 
-test('a reused frame has nothing of the frames before, also when the socket has masked them', () => {
+test('a reused frame contains no data from earlier frames, even after the socket masks them', () => {
   fc.assert(
     fc.property(fc.array(fc.uint8Array()), (payloads) => {
       const pack = framePacker('stdout');

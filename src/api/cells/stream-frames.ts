@@ -17,8 +17,8 @@ const sizeSchema = z.object({
 /** Control frames, as JSON. */
 export const controlSchema = z.discriminatedUnion('kind', [
   /**
-   * The first frame of the cell: the stream is open. For a console: the session, whether it existed before, and the
-   * size of its terminal. The first screen of a resumed console has this size.
+   * The cell's first frame, which confirms that the stream is open. For a console, includes the session, whether it was
+   * resumed, and the terminal size used for a resumed console's first screen.
    */
   z.object({
     kind: z.literal('opened'),
@@ -29,16 +29,16 @@ export const controlSchema = z.discriminatedUnion('kind', [
     /** For `attach`: the main process has a terminal. */
     tty: z.boolean().optional(),
     size: sizeSchema.optional(),
-    /** For logs: when the container started. Older cells do not say. */
+    /** For logs: when the container started. Omitted by older hosts. */
     startedAt: z.number().optional(),
     /** For a copy. */
     found: foundPathSchema.optional(),
-    /** For a forward: the instance or the task that it has reached. */
+    /** For port forwarding: the connected instance or task. */
     instance: z.string().optional(),
   }),
   /**
-   * From the client: the size of its terminal. In a console, the client that typed last decides the size. From the
-   * cell: the console has a new size, because another client decided.
+   * From the client: its terminal size. A console uses the size of the client that typed last. From the cell: another
+   * client has resized the console.
    */
   z.object({ kind: z.literal('resize'), size: sizeSchema }),
   /**
@@ -54,11 +54,11 @@ export const controlSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('notice'), code: z.string(), message: z.string(), hint: z.string().optional() }),
   z.object({ kind: z.literal('signal'), name: z.string().regex(/^SIG[A-Z0-9]+$/) }),
   z.object({ kind: z.literal('endInput') }),
-  /** The last frame of the cell: how it ended. */
+  /** The cell's last frame, with the exit details. */
   z.object({
     kind: z.literal('exit'),
     code: z.number().int().optional(),
-    /** Who or what ended the console, if it did not end by itself. */
+    /** Who or what closed the console, if it did not exit on its own. */
     reason: z.string().optional(),
     /** For a log: how its container ended. Absent while it runs. */
     end: logEndSchema.optional(),
@@ -74,8 +74,8 @@ export const controlSchema = z.discriminatedUnion('kind', [
 export type Control = z.infer<typeof controlSchema>;
 
 /**
- * One log line as it travels: in stdout/stderr frames of a `logs` stream, JSON. `goesOn`: the next line belongs to it.
- * `ending`: what was written after it, if that was not a newline alone. `isAfterGap`: lines before this one are missing,
+ * One log line, sent as JSON in the stdout and stderr frames of a `logs` stream. `goesOn`: the line continues in the
+ * next one. `ending`: the line terminator, unless it was a plain newline. `isAfterGap`: earlier lines were dropped
  * because they were written faster than they were read.
  */
 export const logFrameSchema = z.object({
@@ -87,10 +87,10 @@ export const logFrameSchema = z.object({
 });
 export type LogFrame = z.infer<typeof logFrameSchema>;
 
-/** The note before a line that says `isAfterGap`. */
+/** The note shown before a line with `isAfterGap`. */
 export const gapNote = 'some lines were skipped because they were written faster than they could be read';
 
-/** The line for people. A line that continues ends with `…`. */
+/** Formats a line for display, appending `…` if it continues. */
 export const lineText = ({ text, goesOn }: Pick<LogFrame, 'text' | 'goesOn'>): string =>
   goesOn === true ? `${text} …` : text;
 
@@ -102,7 +102,8 @@ export function packFrame(channel: ChannelName, payload: Uint8Array): Uint8Array
 }
 
 /**
- * Like `packFrame`, but each frame lasts only until the next. base/buffers.ts says why.
+ * Like `packFrame`, but reuses its buffer, so each frame is valid only until the next call. See base/buffers.ts for
+ * why.
  */
 export function framePacker(channel: ChannelName): (payload: Uint8Array) => Uint8Array {
   let frame: Uint8Array = new Uint8Array();

@@ -1,12 +1,12 @@
-/** What a client asks for when it opens a stream. */
+/** Query parameters for opening a stream. */
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
 import { consoleSessionSchema } from './console-shapes.ts';
 import { copyForwardQuery } from './copy-forward.ts';
 
 /**
- * `target`: `NAME/INDEX`, or with `task=1` the name of a task. `stats` and `consoles` can also be about a whole cell:
- * `cell` and no target. `doctor` needs only `cell`. To join a console again, `session` is enough.
+ * `target` is `NAME/INDEX`, or a task name with `task=1`. For `stats` and `consoles` of a whole host, set `cell` and
+ * omit `target`. `doctor` needs only `cell`. Reattaching to a console needs only `session`.
  */
 export const streamQuerySchema = z.object({
   kind: z.enum([
@@ -25,27 +25,26 @@ export const streamQuerySchema = z.object({
   ...copyForwardQuery,
   target: z.string().default(''),
   /**
-   * For logs: the guid of the instance that is meant, because an old instance and its replacement have one name. Older
-   * servers ignore it.
+   * For logs: the instance GUID, which distinguishes an old instance from its replacement. Ignored by older servers.
    */
   instanceGuid: z.string().max(256).optional(),
   /** For logs, exec and copies: this sidecar of the instance. */
   sidecar: z.string().max(63).optional(),
   task: z.stringbool().default(false),
-  /** For stats, consoles, upgrade and doctor. For console: a shell on the host of this cell. */
+  /** The host for stats, consoles, upgrade and doctor. For console: opens a shell on this host. */
   cell: cellIdSchema.optional(),
-  /** For console: joins this session again. */
+  /** For console: reattaches to this session. */
   session: consoleSessionSchema.optional(),
-  /** For console: only shows the session. */
+  /** For console: attaches read-only. */
   watch: z.stringbool().default(false),
   /**
-   * For exec and console: the command, one `arg` for each word. A console without any is a login shell. For upgrade:
+   * For exec and console: the command, with one `arg` per argument. A console defaults to a login shell. For upgrade:
    * the action.
    */
   arg: z.array(z.string()).default([]),
   /** For exec: the arguments come as the first message, a JSON array, because they are too long for a URL. */
   argsFollow: z.stringbool().default(false),
-  /** For exec: the first message is a JSON object with `args`, and perhaps `env` and `dir`. */
+  /** For exec: the first message is a JSON object with `args` and optional `env` and `dir`. */
   processFollows: z.stringbool().default(false),
   tty: z.stringbool().default(false),
   stdin: z.stringbool().default(false),

@@ -1,14 +1,14 @@
-/** What containers have used in the last minutes. Cells keep it, and servers ask for it. */
+/** Recent container resource usage. Cells store it, and servers query them for it. */
 import { z } from 'zod';
 
 /** How often a cell measures all its containers. */
 export const usageEveryMs = 15_000;
 /** How many values a cell keeps of each container: the last 15 minutes. */
 export const usageValuesMax = 60;
-/** The most containers in one answer. */
+/** The maximum number of containers in a response. */
 export const usageRowsMax = 100;
 
-/** The oldest value first. Null: nobody measured it. */
+/** Oldest first, with null for missing measurements. */
 const values = z.array(z.number().nullable()).max(usageValuesMax);
 
 const containerUsageSchema = z.object({
@@ -16,25 +16,25 @@ const containerUsageSchema = z.object({
   name: z.string(),
   /** Instance guid, or the attempt of a task. */
   instanceGuid: z.string(),
-  /** 100 is one core. The oldest value first. Null: not measured. */
+  /** 100 is one core. Oldest first, with null for missing measurements. */
   cpuPercent: values,
-  /** Without the page cache. As many values as `cpuPercent`. */
+  /** Excludes the page cache. Same length as `cpuPercent`. */
   memoryMb: values,
   /** Absent when there is no limit. */
   memoryLimitMb: z.number().optional(),
 });
 
-/** The answer of a cell to a `stats` request with `kept`. */
+/** A cell's response to a `stats` request with `kept`. */
 export const keptUsageSchema = z.object({
   everyMs: z.number(),
-  /** How old the newest values are. The clock of a cell may be wrong, so it sends no time of day. */
+  /** The age of the newest values. Used instead of a timestamp because the host's clock may be wrong. */
   ageMs: z.number(),
   kept: z.array(containerUsageSchema).max(usageRowsMax),
 });
 export type KeptUsage = Readonly<z.infer<typeof keptUsageSchema>>;
 export type ContainerUsage = KeptUsage['kept'][number];
 
-/** One of `guid`, `task` and `cell`. */
+/** Specify one of `guid`, `task` or `cell`. */
 export const usageQuerySchema = z.object({
   /** Filters instances by service. */
   guid: z.string().optional(),
@@ -56,31 +56,31 @@ export const usageRowSchema = containerUsageSchema.extend({
 });
 export type UsageRow = Readonly<z.infer<typeof usageRowSchema>>;
 
-/** What a container uses now, or all containers of an LRP together. */
+/** Current usage of a container, or the total for a service. */
 export const containerMetricsSchema = z.object({
-  /** 100 is one core. Null: not measured yet. */
+  /** 100 is one core. Null until measured. */
   cpuPercent: z.number().nullable(),
-  /** Without the page cache. */
+  /** Excludes the page cache. */
   memoryMb: z.number().nullable(),
-  /** Of its own limit. Of several containers, the fullest one. Null: there is no limit. */
+  /** Memory usage as a percentage of the limit, or the highest across several containers. Null if there is no limit. */
   memoryLimitPercent: z.number().nullable(),
 });
 export type ContainerMetrics = Readonly<z.infer<typeof containerMetricsSchema>>;
 
 const share = z.number().nullable();
-/** What a whole host uses now, 0 to 100. Null: not measured yet. */
+/** Current host usage, from 0 to 100. Values are null until measured. */
 export const hostMetricsSchema = z.object({
-  /** Of all cores together. */
+  /** Across all cores. */
   cpuPercent: share,
   memoryPercent: share,
-  /** Of the fullest file system that stores containers, volumes or Skep's data. */
+  /** Usage of the fullest file system that stores containers, volumes or Skep's data. */
   diskPercent: share,
-  /** That file system. Absent for older agents, which measure only the one with the containers and images. */
+  /** The fullest file system. Omitted by older agents, which measure only the one with containers and images. */
   fullestDisk: z.object({ mountPoint: z.string(), hasImages: z.boolean() }).optional(),
 });
 export type HostMetrics = Readonly<z.infer<typeof hostMetricsSchema>>;
 
-/** Undefined when nothing is known of any part. */
+/** Returns undefined if no part has any measurements. */
 export function sumOf(parts: Iterable<ContainerMetrics | undefined>): ContainerMetrics | undefined {
   let [cpu, memory, fullest] = [-1, -1, -1];
   for (const part of parts) {
@@ -97,11 +97,11 @@ export function sumOf(parts: Iterable<ContainerMetrics | undefined>): ContainerM
 
 export const usageSchema = z.object({
   rows: z.array(usageRowSchema),
-  /** Cells that did not answer, and why. */
+  /** Hosts that did not respond, and why. */
   problems: z.array(z.object({ cell: z.string(), reason: z.string() })),
 });
 
-/** The order of rows: who needs the most CPU now comes first, then who needs the most memory. */
+/** Sorts by current CPU usage, then by memory usage, highest first. */
 export function byWeight(a: ContainerUsage, b: ContainerUsage): number {
   const newest = (of: readonly (number | null)[]): number => of.at(-1) ?? 0;
   return (

@@ -157,7 +157,7 @@ export function consent(watch: Watch, copy: CopyFacts, silentMs: number, now: nu
   const outageMs = Math.max(cutOffMs, fencedOutageMs(watch, now));
   if (watch.isHomeRebooting && outageMs < rebootDelayMs) return 'rebooting';
   if (cutOffMs < failoverDelayMs) {
-    // Nobody should be told to wait for a copy that will be too old by then.
+    // Do not report `waiting` if the copy will be too old by the end of the delay.
     const leftMs = failoverDelayMs - Math.max(outageMs, watch.outage?.silentMs ?? 0);
     return copy.ageMs + leftMs <= copy.maxLossMs ? 'waiting' : 'too-old';
   }

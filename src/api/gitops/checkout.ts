@@ -1,4 +1,4 @@
-/** What a server and the process that reads a checkout tell each other. */
+/** Messages between a server and the process that reads a Git checkout. */
 import { z } from 'zod';
 import { type ApplicationSpec, applicationSpecSchema } from '../../model/application.ts';
 
@@ -7,9 +7,9 @@ export interface CheckoutRequest {
   readonly paths: readonly string[];
   readonly envFiles: readonly string[];
   readonly profiles: readonly string[];
-  /** The variables for which a person gave the cluster a value. The reader gets no value. */
+  /** Names of the variables that have a value stored in the cluster. The reader never receives the values. */
   readonly stored: readonly string[];
-  /** What the cluster has of the application. */
+  /** The application's existing state in the cluster. */
   readonly earlier: {
     readonly volumes: readonly string[];
     readonly spec?: ApplicationSpec | undefined;
@@ -19,18 +19,18 @@ export interface CheckoutRequest {
 
 export interface CheckoutJob extends CheckoutRequest {
   readonly root: string;
-  /** Each link of the commit, and where it leads. */
+  /** Each symlink in the commit, with its target. */
   readonly links: readonly (readonly [string, string])[];
-  /** Submodules, and files of Git LFS. The checkout lacks their content. */
+  /** Submodules and Git LFS files, whose content is missing from the checkout. */
   readonly unfetched?: readonly string[];
-  /** Files of git-crypt. */
+  /** Files encrypted with git-crypt. */
   readonly encrypted?: readonly string[];
 }
 
 export const checkoutAnswerSchema = z.object({
-  /** Absent: something is refused. */
+  /** Omitted if anything was rejected. */
   spec: applicationSpecSchema.optional(),
-  /** Variables in the names of images that have no value, so their defaults count. */
+  /** Unset variables in image names, for which the defaults apply. */
   imageDefaults: z.array(z.object({ service: z.string(), variable: z.string() })).optional(),
   findings: z.array(
     z.object({
@@ -47,8 +47,8 @@ export type CheckoutAnswer = z.infer<typeof checkoutAnswerSchema>;
 const linksInRowMax = 40;
 
 /**
- * Where a path leads, from the top of the checkout. It follows links as the kernel does, step by step. Undefined: it
- * leaves the checkout on its way, or has no end.
+ * Resolves a path relative to the checkout root, following symlinks one component at a time like the kernel. Returns
+ * undefined if it leaves the checkout at any point or loops.
  */
 export function pathInCheckout(links: ReadonlyMap<string, string>, path: string): string | undefined {
   if (/^[/~]/.test(path)) return undefined;

@@ -1,4 +1,4 @@
-/** Routes for applications that follow a repository. */
+/** Routes for applications deployed from a Git repository. */
 import { z } from 'zod';
 import { applicationNameSchema } from '../../model/application.ts';
 import { commitSchema, followSettingsShape, hostKeySchema } from '../../model/follow.ts';
@@ -32,7 +32,7 @@ export const followRoutes = {
       /** HTTPS credentials. */
       token: z
         .strictObject({
-          /** Absent: the user of the earlier token for this git server, or `git`. */
+          /** Defaults to the user of the previous token for this Git server, or `git`. */
           user: z
             .string()
             .regex(/^[!-9;-~]{1,256}$/, 'must be a name without spaces or colons')

@@ -1,4 +1,4 @@
-/** What the API answers about followed repositories. No answer holds a private key or a token. */
+/** Response schemas for Git deployments. Responses never include private keys or tokens. */
 import { z } from 'zod';
 import { followSchema, headSchema } from '../../model/follow.ts';
 
@@ -6,9 +6,9 @@ export const followViewSchema = followSchema
   .omit({ v: true, turn: true, restoredAt: true, approval: true, baseline: true, head: true, ca: true })
   .extend({
     head: headSchema.omit({ digest: true }).optional(),
-    /** `true`: Skep asks the repository again when a change of the application has ended. */
+    /** True if Skep is waiting for a change to the application to finish before polling the repository again. */
     isBusy: z.boolean(),
-    /** What somebody has changed since the last commit, such as `web: image (ann)`. It names no values. */
+    /** Manual changes since the last commit, such as `web: image (ann)`. Values are not included. */
     byHand: z.array(z.string()),
   });
 export type FollowView = z.infer<typeof followViewSchema>;

@@ -18,9 +18,11 @@ test.each([
   [viewOf('waiting', { byHand: ['web'] }), 'aaaaaaa (bbbbbbb waiting, edited)'],
   [viewOf('applied', { failure: { text: 'gone' } }), 'aaaaaaa (git error)'],
   [viewOf('failed', { paused }), 'aaaaaaa (paused)'],
-])('the column blames no commit in force: %#', (view, cell) => expect(commitCell(view)).toBe(cell));
+])('the commit column does not attribute problems to the deployed commit: %#', (view, cell) =>
+  expect(commitCell(view)).toBe(cell),
+);
 
-test.each(['failed', 'waiting'])('a pause offers only its end, also for a commit that is %s', (state) => {
+test.each(['failed', 'waiting'])('suggests only resuming while paused, even if the commit is %s', (state) => {
   const hints = followNews(viewOf(state, { paused })).flatMap(({ hint }) => hint ?? []);
   expect(hints).toEqual(['skep app resume shop']);
 });

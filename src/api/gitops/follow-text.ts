@@ -1,4 +1,4 @@
-/** A followed repository in words, for problems, the command line and the terminal UI. */
+/** Git deployment status text for problems, the CLI and the terminal UI. */
 import { someOf } from '../../base/core/text.ts';
 import { type Follow, type PauseCause, shortCommit } from '../../model/follow.ts';
 import { personOf } from '../status/event-text.ts';
@@ -7,10 +7,10 @@ import type { FollowView } from './follow-shapes.ts';
 type FollowStatus = Pick<FollowView, 'name' | 'paused' | 'failure' | 'head'>;
 
 export interface FollowNews {
-  /** For a column. */
+  /** A short status for a table column. */
   readonly word: string;
   readonly text: string;
-  /** The next command. Absent: nobody has to do anything. */
+  /** The suggested next command. Omitted if no action is needed. */
   readonly hint?: string;
 }
 
@@ -68,7 +68,7 @@ export function headNews({ name, head }: Pick<FollowStatus, 'name' | 'head'>): F
   };
 }
 
-/** What matters most comes first. */
+/** Returns status messages, most important first. */
 export function followNews(view: FollowStatus): FollowNews[] {
   const { name, paused, failure } = view;
   const pause = paused && {
@@ -85,11 +85,11 @@ export function followNews(view: FollowStatus): FollowNews[] {
   if (first === undefined) return [headNews(view)];
   if (view.head === undefined) return [first];
   const { word, text } = headNews(view);
-  // Neither a push nor a command for the commit does anything in a pause.
+  // Drop the hint, because pushes and commit commands have no effect while paused.
   return [first, pause ? { word, text } : headNews(view)];
 }
 
-/** It stands beside the commit in force, so it names the commit that it is about. */
+/** Includes the affected commit's hash, because the text appears next to the deployed commit. */
 function problemOf({ paused, failure, head }: FollowStatus): string[] {
   if (paused !== undefined) return ['paused'];
   if (failure !== undefined) return ['git error'];
@@ -97,7 +97,7 @@ function problemOf({ paused, failure, head }: FollowStatus): string[] {
   return head.state === 'applied' ? [] : [`${shortCommit(head.commit)} ${head.state}`];
 }
 
-/** `a1b2c3d`, with what keeps it from being the whole truth. */
+/** The deployed commit with any caveats, such as `a1b2c3d (paused)`. */
 export function commitCell(view: FollowView): string {
   const notes = [
     ...problemOf(view),

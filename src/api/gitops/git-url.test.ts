@@ -7,7 +7,7 @@ test.each([
   ['git.test:/srv/shop', 'ssh', 'git.test', 22],
   ['ssh://git@[::1]:2222/~/shop', 'ssh', '::1', 2_222],
   ['https://Git.test/ops/my%20shop', 'https', 'git.test', 443],
-])('takes %s', (url, kind, host, port) => expect(parseGitUrl(url)).toEqual({ kind, host, port }));
+])('accepts %s', (url, kind, host, port) => expect(parseGitUrl(url)).toEqual({ kind, host, port }));
 
 test.each([
   ['--upload-pack=x', 'must not start with a dash'],
@@ -54,4 +54,4 @@ test.each([
     path,
     undefined,
   ]),
-])('%s leads to %s', (path, inside) => expect(pathInCheckout(links, path ?? '')).toBe(inside));
+])('resolves %s to %s', (path, inside) => expect(pathInCheckout(links, path ?? '')).toBe(inside));

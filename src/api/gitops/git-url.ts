@@ -1,4 +1,6 @@
-/** The addresses of repositories that a server may call. Git knows many more, and some of them run commands. */
+/**
+ * Parses the repository URLs that a server may connect to. Git supports many other forms, some of which run commands.
+ */
 import { SkepError } from '../../base/core/errors.ts';
 
 export interface GitAddress {
@@ -29,7 +31,7 @@ const refusals: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-/** A refusal does not repeat the URL, because it may hold a password. */
+/** Errors never include the URL, because it may contain a password. */
 export function parseGitUrl(url: string): GitAddress {
   const refusal = refusals.find(([form]) => form.test(url))?.[1];
   for (const [kind, form] of refusal === undefined ? forms : []) {
@@ -44,7 +46,7 @@ export function parseGitUrl(url: string): GitAddress {
   });
 }
 
-/** A key, a token and the keys of a host count only for the server that they were given for. */
+/** Keys, tokens and host keys are valid only for the Git server they were provided for. */
 export function isSameServer(url: string, other: string): boolean {
   const [a, b] = [parseGitUrl(url), parseGitUrl(other)];
   return a.kind === b.kind && a.host === b.host && a.port === b.port;

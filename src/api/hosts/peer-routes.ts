@@ -1,17 +1,17 @@
-/** What a host needs to know of the others for its firewall. */
+/** The peer information that a host needs for its firewall rules. */
 import { z } from 'zod';
 import { ipAddressSchema } from '../../model/ip.ts';
 import { paths } from '../paths.ts';
 
 export const peerSchema = z.object({
   name: z.string(),
-  /** With a mesh, that of its endpoint. Absent: it is away, or in a mesh it is behind NAT. */
+  /** In a mesh, the endpoint's address. Omitted if the host is offline, or is a mesh host behind NAT. */
   address: ipAddressSchema.optional(),
 });
 
 const peerListSchema = z.object({
   rows: z.array(peerSchema),
-  /** When the store was restored last. 0: never. */
+  /** Time of the last cluster state restore, or 0 if there was none. */
   epoch: z.number(),
 });
 export type PeerList = Readonly<z.infer<typeof peerListSchema>>;

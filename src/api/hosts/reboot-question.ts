@@ -1,9 +1,9 @@
-/** What a server asks a cell about a reboot of its host. */
+/** The request with which a server checks or triggers a host's reboot. */
 import { z } from 'zod';
 
 export const rebootRequest = z.object({
   kind: z.literal('reboot'),
-  /** Absent: it only asks. The order counts for one boot of the host, so a repeated one does no harm. */
+  /** Omit to only query the status. The command applies to one boot of the host, so it is safe to repeat. */
   order: z.object({ hostBoot: z.string(), by: z.string() }).optional(),
 });
 export type RebootRequest = z.infer<typeof rebootRequest>;
@@ -13,7 +13,7 @@ export const rebootAnswerSchema = z.object({
   uptimeMs: z.number().optional(),
   /** Why the host cannot be rebooted. */
   obstacle: z.enum(['not-allowed', 'no-systemd']).optional(),
-  /** What asks for a reboot, such as `linux-image-6.1.0-28-amd64`. Absent: nothing does. */
+  /** What requires a reboot, if anything, such as `linux-image-6.1.0-28-amd64`. */
   neededFor: z.string().max(200).optional(),
 });
 export type RebootAnswer = z.infer<typeof rebootAnswerSchema>;

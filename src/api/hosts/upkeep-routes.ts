@@ -10,11 +10,11 @@ export type Obstacle = Readonly<z.infer<typeof obstacleSchema>>;
 
 const rebootPlanSchema = z.object({
   host: cellIdSchema,
-  /** Names this boot of the host. Absent: the host did not say. */
+  /** Identifies the host's current boot. Omitted if the host did not report it. */
   hostBoot: z.string().optional(),
-  /** How long ago that boot was. */
+  /** Time since that boot. */
   uptimeMs: z.number().optional(),
-  /** What asks for a reboot. Absent: nothing does. */
+  /** What requires a reboot, if anything. */
   neededFor: z.string().optional(),
   /** Why the host cannot be rebooted. */
   refusal: obstacleSchema.optional(),
@@ -24,7 +24,7 @@ const rebootPlanSchema = z.object({
   moves: z.number().int(),
   /** How many tasks the reboot waits for. */
   tasks: z.number().int(),
-  /** LRPs that are away until the host is back, because their volumes are there. */
+  /** Services that are down until the host returns, because it stores their volumes. */
   pauses: z.array(z.object({ guid: z.string(), volumes: z.array(z.string()) })),
   /** The moves that would avoid those pauses. Each has either a destination or an obstacle. */
   volumeMoves: z
@@ -37,7 +37,7 @@ const rebootPlanSchema = z.object({
       }),
     )
     .optional(),
-  /** What else somebody should know before they agree. */
+  /** Additional notes to show before confirmation. */
   notes: z.array(z.string()),
 });
 export type RebootPlan = z.infer<typeof rebootPlanSchema>;
@@ -45,30 +45,30 @@ export type RebootPlan = z.infer<typeof rebootPlanSchema>;
 const hostHealthSchema = z.object({
   isPresent: z.boolean(),
   hostBoot: z.string().optional(),
-  /** What is not well with the host or with the servers. */
+  /** Problems with the host or the servers. */
   lacks: z.array(z.string()),
-  /** LRPs of the whole cluster that lack a ready instance, at most 1,000. */
+  /** Up to 1,000 services in the cluster that are missing a ready instance. */
   unready: z.array(z.object({ guid: z.string(), reason: z.string() })),
 });
 export type HostHealth = z.infer<typeof hostHealthSchema>;
 
 const removalPlanSchema = z.object({
   host: cellIdSchema,
-  /** `absent`: the cluster has no cell of this name. */
+  /** `absent` if the cluster has no host with this name that runs workloads. */
   cell: z.enum(['present', 'away', 'absent']),
   isServer: z.boolean(),
-  /** `true`: it has a certificate that is not revoked. */
+  /** True if it has an unrevoked certificate. */
   isTrusted: z.boolean(),
-  /** Why the host must stay. */
+  /** Reasons why the host cannot be removed. */
   obstacles: z.array(obstacleSchema),
-  /** Data that only this host has, and that does not move. A person must give it up. */
+  /** Data that exists only on this host and will not be moved. The user must agree to abandon it. */
   leavesData: z.array(obstacleSchema).optional(),
   /** How many instances move to other hosts. */
   moves: z.number().int(),
   tasks: z.number().int(),
   /** The volumes that must move first. */
   volumes: z.array(z.object({ volume: z.string(), to: cellIdSchema, bytes: z.number().optional() })),
-  /** The edge hosts without it. Absent: operators have not named it as one. */
+  /** The remaining edge hosts. Omitted unless this host was explicitly configured as one. */
   edgeHosts: z.array(cellIdSchema).optional(),
   notes: z.array(z.string()),
 });

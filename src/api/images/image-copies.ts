@@ -1,4 +1,4 @@
-/** Images that travel without a registry: what is asked, which cells get a push, and whose copy is believed. */
+/** Image transfers without a registry: request schemas, the choice of push targets, and verification of copies. */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
@@ -14,9 +14,9 @@ export const cellImagePath = '/v1/cell/image';
 export const copyQuerySchema = z.object({
   cell: cellIdSchema,
   image: z.string().max(1_024),
-  /** `false`: the cell wants the image only if it was pushed, and asks the registry otherwise. */
+  /** If false, the host wants the image only if it was pushed, and otherwise pulls from the registry. */
   pullFailed: z.stringbool().default(false),
-  /** How often it has tried. Each try begins with another cell, so one bad copy blocks nothing. */
+  /** Number of previous attempts. Each starts with a different host, so one bad copy cannot block the transfer. */
   tried: z.coerce.number().int().min(0).default(0),
 });
 export type CopyQuery = z.infer<typeof copyQuerySchema>;
@@ -32,18 +32,18 @@ export const pushQuerySchema = z.object({
 export type PushQuery = z.infer<typeof pushQuerySchema>;
 
 export const askedCopiesMax = 64;
-/** A cell asks once whether they are needed, and then takes about a second for each. */
+/** Images per prune request. A cell checks once whether they are needed, then takes about a second to remove each. */
 export const prunedAtOnce = 8;
 
 const copySchema = z.object({
   image: z.string(),
-  /** The hash of its config. Absent: the engine does not say. */
+  /** The hash of the image config, if the engine reports it. */
   id: digestSchema.optional(),
   layers: z.array(digestSchema).max(layersMax),
 });
 export type ImageCopy = z.infer<typeof copySchema>;
 
-/** Which of the asked images a cell has, and is not about to delete. */
+/** The requested images that a cell has and is not about to delete. */
 export const copiesSchema = z.object({
   /** The same for cells that share one engine. */
   store: z.string().max(8_192),
@@ -52,16 +52,16 @@ export const copiesSchema = z.object({
 export type ImageCopies = z.infer<typeof copiesSchema>;
 
 export interface PushCell extends Pick<CellPresence, 'cellId' | 'zone' | 'os' | 'arch'> {
-  /** It runs some image of the same repository. */
+  /** The cell runs an image from the same repository. */
   readonly runsIt: boolean;
-  /** It is connected, has an engine and room, and takes new work. */
+  /** The cell is connected, has a working engine and free space, and accepts new workloads. */
   readonly isWell: boolean;
 }
 
 /** So that the image survives the loss of a cell. */
 const leastCopies = 2;
 
-/** The cells that get a push. Throws when there is none, or when a named one cannot run the image. */
+/** Chooses the cells to push to. Throws if there are none, or if a requested cell cannot run the image. */
 export function pushTargets(
   cells: readonly PushCell[],
   { image, cell, all }: PushQuery,
@@ -90,17 +90,15 @@ export function pushTargets(
 
 export interface Holder extends ImageCopy {
   readonly cellId: CellId;
-  /** Its own work names the image. */
+  /** A workload on this cell references the image. */
   readonly runsIt: boolean;
 }
 
 /**
- * Why an offer may be other content than was asked for. Undefined: it is believed.
- *
- * The digest of a registry cannot be worked out from a saved image. So the cells that run the image must all have what is
- * offered. If none runs it, all that have it must agree.
- *
- * @param id of a pushed image. It proves the content
+ * Returns why an offered image may differ from the requested one, or undefined if it is trusted. A registry digest
+ * cannot be computed from a saved image, so the offer must match all cells that run the image or, if none does, all
+ * cells that have it.
+ * @param id the ID of a pushed image, which verifies the content
  */
 export function doubtAbout(
   offer: Pick<ImageContent, 'id' | 'layers'>,
@@ -108,7 +106,7 @@ export function doubtAbout(
   holders: readonly Holder[],
 ): string | undefined {
   if (id !== undefined) return offer.id === id ? undefined : 'its content differs from the pushed image';
-  // The containerd store names no layers of an image that it has only in part.
+  // The containerd store lists no layers for a partial image.
   const knowing = holders.filter((one) => one.id !== undefined || one.layers.length > 0);
   const running = knowing.filter(({ runsIt }) => runsIt);
   const layers = offer.layers.map(({ digest }) => digest).join();

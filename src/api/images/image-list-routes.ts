@@ -6,22 +6,22 @@ import { digestSchema, watchImageSchema } from '../../model/image-watch.ts';
 import { paths } from '../paths.ts';
 import { prunedAtOnce } from './image-copies.ts';
 
-/** An image as a cell lists it. */
+/** An image as reported by a host. */
 export const storedImageSchema = z.object({
   id: z.string().max(200),
-  /** With tags and with digests. */
+  /** Tag and digest references. */
   names: z.array(z.string().max(1_024)),
-  /** Images that share layers take less room together. */
+  /** Images that share layers use less space than the sum of their sizes. */
   bytes: z.number(),
-  /** A container of the host has it, running or not. */
+  /** True if a running or stopped container on the host uses it. */
   isUsed: z.boolean(),
 });
 
 const imageRowSchema = storedImageSchema.extend({
   cellId: cellIdSchema,
-  /** LRPs and tasks that run it on this cell. */
+  /** Services and tasks that run it on this host. */
   usedBy: z.array(z.string()),
-  /** Up to 8 others that name it, also in an earlier definition. */
+  /** Up to 8 other workloads that reference it, including in earlier versions. */
   keptFor: z.array(z.string()),
 });
 export type ImageRow = z.infer<typeof imageRowSchema>;
@@ -34,13 +34,13 @@ const watchedImageSchema = z.object({
   guid: z.string(),
   image: z.string(),
   watchImage: watchImageSchema,
-  /** When Skep last asked the registry, in ms since 1970. Absent: not yet for this image. */
+  /** Time of the last registry check, in ms since 1970. Omitted if this image has not been checked yet. */
   askedAt: z.number().optional(),
-  /** Why that failed. */
+  /** Why the last check failed. */
   failure: z.string().optional(),
-  /** `outlook`: when Skep updates to it, or why not. Empty without `autoUpdate`. */
+  /** `outlook` describes when Skep will update to the image, or why it will not. Empty without `autoUpdate`. */
   newer: z.object({ image: z.string(), digest: z.string(), outlook: z.string() }).optional(),
-  /** The highest version of any series. Absent: no other tag was compared, or `newer` has a later one. */
+  /** The highest version in any release series. Omitted if no other tag was compared, or if `newer` has a later tag. */
   highestTag: z.string().optional(),
 });
 export type WatchedImage = z.infer<typeof watchedImageSchema>;

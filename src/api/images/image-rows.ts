@@ -1,10 +1,10 @@
-/** The rows of images in words, for commands and the terminal UI. */
+/** Formats image rows for the CLI and the terminal UI. */
 import { fullImageName, isExact } from '../../model/image-name.ts';
 import type { ImageRow } from './image-list-routes.ts';
 
 export const shortImageId = ({ id }: ImageRow): string => id.replace('sha256:', '').slice(0, 12);
 
-/** Its tags. Without one, its repository with the beginning of the digest. */
+/** The image's tags or, if it is untagged, its repository and short digest. */
 export function imageTitle({ names }: ImageRow): string {
   const tags = new Set(names.filter((name) => !isExact(name)));
   return [...tags].join(', ') || (names[0]?.replace(/sha256:(.{12}).*/, '$1') ?? '(no name)');
@@ -15,7 +15,7 @@ export function imageUsers({ usedBy, keptFor, isUsed }: ImageRow): string {
   return [used, keptFor.length > 0 && `kept for ${keptFor.join(', ')}`].filter(Boolean).join('; ');
 }
 
-/** @param typed a name, an id, or what a list shows of them */
+/** @param typed a name or ID, in full or as displayed in a list */
 export function isImageMeant(typed: string, row: ImageRow): boolean {
   const digits = /^(?:sha256:)?([a-f0-9]{12,64})$/.exec(typed)?.[1];
   if (digits !== undefined) return row.id.startsWith(`sha256:${digits}`);

@@ -1,10 +1,10 @@
-/** What a cell says about an image: what its host has under the name, and what the registry has. */
+/** Schemas for what a cell reports about an image, both locally and in the registry. */
 
 import { z } from 'zod';
 import { digestSchema } from '../../model/image-watch.ts';
 import { sourceSchema } from '../../model/registry.ts';
 
-/** As a cell names its own: `linux`, `x64`. */
+/** A platform in the form that hosts report, such as `linux` and `x64`. */
 const platformSchema = z.object({ os: z.string().max(64), arch: z.string().max(64) });
 export type Platform = Readonly<z.infer<typeof platformSchema>>;
 
@@ -12,11 +12,11 @@ const listMax = 256;
 const textSchema = z.string().max(4_096);
 
 export const heldImageSchema = z.object({
-  /** The engine's id, which is made from the content. */
+  /** The engine's content-derived image ID. */
   id: textSchema,
-  /** The same for one image on every engine. Absent: the cell is older, or its engine cannot tell. */
+  /** Identifies the image across engines. Omitted by older hosts, or if the engine cannot provide it. */
   fingerprint: textSchema.optional(),
-  /** `false`: somebody built or loaded it on the host, so no registry can say more about it. */
+  /** False if the image was built or loaded locally, so no registry has information about it. */
   isFromRegistry: z.boolean(),
   /** Its digest in the named repository, according to the engine. Older agents omit it. */
   repoDigest: textSchema.optional(),
@@ -27,12 +27,12 @@ export const heldImageSchema = z.object({
 });
 export type HeldImage = Readonly<z.infer<typeof heldImageSchema>>;
 
-/** Absent: the host has no such image. */
+/** `held` is omitted if the host does not have the image. */
 export const heldAnswerSchema = z.object({ held: heldImageSchema.optional() });
 
 export const registryImageSchema = z.object({
   digest: z.string().regex(/^sha256:[a-f0-9]{64}$/),
-  /** Empty: the registry does not say. */
+  /** Empty if the registry does not report platforms. */
   platforms: z.array(platformSchema).max(listMax),
 });
 export type RegistryImage = Readonly<z.infer<typeof registryImageSchema>>;
@@ -44,11 +44,11 @@ const sources = z.array(sourceSchema).optional();
 const newsQuestionSchema = z.object({
   image: z.string().max(imageMaxChars),
   sources: z.array(sourceSchema),
-  /** Find the major version of a tag such as `latest`. That takes more requests. */
+  /** Also finds the major version behind a tag such as `latest`, which takes extra requests. */
   wantsMajor: z.boolean(),
-  /** The digests that run. `differsFrom`: the two were compared before. */
+  /** The running digests. `differsFrom` is a digest that was already compared and found to differ. */
   running: z.array(z.object({ digest: digestSchema, differsFrom: digestSchema.optional() })).optional(),
-  /** Those of the cells, such as `linux/x64`. */
+  /** The hosts' platforms, such as `linux/x64`. */
   platforms: z.array(z.string()).optional(),
 });
 export type NewsQuestion = z.infer<typeof newsQuestionSchema>;
@@ -56,22 +56,22 @@ export type NewsQuestion = z.infer<typeof newsQuestionSchema>;
 const tagSchema = z.string().regex(/^[\w.-]{1,128}$/);
 
 export const imageNewsSchema = z.object({
-  /** What the tag means now. Absent: the registry did not say. */
+  /** The digest that the tag currently points to, if the registry reported it. */
   digest: digestSchema.optional(),
   major: z.string().max(64).optional(),
-  /** The newest tag of the same series, if it is another one. */
+  /** The newest tag in the same series, if it differs from the current one. */
   later: z.object({ tag: tagSchema, digest: digestSchema }).optional(),
-  /** Without a later tag: the highest version of any series. Absent: no other tag was compared. */
+  /** If there is no later tag, the highest version in any series. Omitted if no other tag was compared. */
   highestTag: tagSchema.optional(),
   /** The running digests from which `digest` differs only for other platforms. */
   sameAs: z.array(digestSchema).optional(),
   failure: textSchema.optional(),
-  /** For so long the registry wants no request. */
+  /** How long the registry asked clients to wait before retrying. */
   retryAfterMs: z.number().min(0).optional(),
 });
 export type ImageNews = z.infer<typeof imageNewsSchema>;
 
-/** A cell asks where to pull the images of a registry, and with which logins. */
+/** A cell's request for the sources and credentials to pull a registry's images with. */
 export const sourcesRequest = {
   params: z.object({ host: z.string().max(512), repository: z.string().max(1_024).optional() }),
   result: z.object({ sources }),
@@ -92,8 +92,10 @@ export const imageQuestions = [
   z.object({ kind: z.literal('images') }),
   /** One frame that says whether the image is gone. */
   z.object({ kind: z.literal('removeImage'), id: z.string().max(200) }),
-  /** One frame with the images that Skep has brought and nothing names. With `ids`: those that it has removed. */
+  /**
+   * One frame with the unreferenced images that Skep put on the host. With `ids`, removes them and lists those removed.
+   */
   z.object({ kind: z.literal('pruneImages'), ids: z.array(z.string().max(200)).optional() }),
-  /** One empty frame, if the registry takes this login. */
+  /** One empty frame if the registry accepts the credentials. */
   z.object({ kind: z.literal('login'), source: sourceSchema }),
 ] as const;

@@ -1,11 +1,12 @@
-/** What a change makes of the record of a registry, and the record in words. */
+/** Applies changes to a registry record, and describes the record. */
 import { SkepError } from '../../base/core/errors.ts';
 import { hostOfPlace, type Registry } from '../../model/registry.ts';
 import type { RegistryChange } from './registry-routes.ts';
 
 /**
- * Throws `InvalidRequest` with the reason.
- * @param above the registry of a path. A login takes its CA or plain HTTP once, so no later change can expose the password
+ * Throws `InvalidRequest` for an invalid change.
+ * @param above the parent registry of a path. Its CA or plain HTTP setting is copied once at login, so later changes
+ * cannot expose the password
  */
 export function changedRegistry(
   before: Registry | undefined,
@@ -32,7 +33,7 @@ export function changedRegistry(
   const plainHttp = change.plainHttp ?? (!change.ca && kept?.plainHttp === true);
   const ca = plainHttp || change.ca === null ? undefined : (change.ca ?? kept?.ca);
   const trustsMore = plainHttp ? before?.plainHttp !== true : ca !== undefined && ca !== before?.ca;
-  // Otherwise somebody who does not know the password could have it sent where they can read it.
+  // Otherwise a user who does not know the password could weaken the connection and intercept it.
   if (trustsMore && before?.username !== undefined && login === undefined) {
     throw new SkepError(
       'InvalidRequest',
@@ -47,7 +48,7 @@ export function changedRegistry(
   return { v: 1, ...stamp, username, ca, plainHttp, mirrors: [...new Set(mirrors)] };
 }
 
-/** `the login of ann, a private CA`. '': nothing is set. */
+/** Describes the settings, such as `the credentials for ann, a private CA`. Empty if nothing is set. */
 export function registryText({ username, ca, plainHttp, mirrors }: Registry): string {
   return [
     ...(username === undefined ? [] : [`the credentials for ${username}`]),

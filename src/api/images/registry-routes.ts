@@ -1,4 +1,4 @@
-/** Routes for the logins and settings of registries. No answer has a password. */
+/** Routes for registry credentials and settings. Responses never include passwords. */
 import { z } from 'zod';
 import { loginSchema, mirrorsSchema, registryPlaceSchema, registrySchema } from '../../model/registry.ts';
 import { paths } from '../paths.ts';

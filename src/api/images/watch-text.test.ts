@@ -9,6 +9,6 @@ test.each([
   ['1.2.3-alpine3.19', '1.2.4-alpine3.21', '1.2.4-alpine3.21 is also available'],
   ['1.2.3-ubuntu1', '1.2.3-ubuntu2', 'not checked'],
   ['RELEASE.2024-01-05T22-17-24Z', 'RELEASE.2025-04-03T14-56-28Z', 'not checked'],
-])('%s beside %s: %s', (tag, tags, text) => {
+])('describes tag %s among %s as: %s', (tag, tags, text) => {
   expect(withoutNewsText(`app:${tag}`, highestTag(tag, tags.split(' ')))).toContain(text);
 });

@@ -1,4 +1,4 @@
-/** The setting `watchImage`, and its findings, in words. */
+/** Describes the `watchImage` setting and its results. */
 
 import { spanOf } from '../../base/core/words.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -18,7 +18,10 @@ export function watchText(watch: WatchImage | undefined): string {
   return watch.everyMs === undefined ? what : `${what}, check every ${spanOf(watch.everyMs)}`;
 }
 
-/** A tag without a number, such as `latest`, moves. Any other may stay for ever while new versions come. */
+/**
+ * A tag without digits, such as `latest`, is assumed to move. Other tags may never change even as new versions are
+ * released.
+ */
 export function withoutNewsText(image: string, highestTag: string | undefined): string {
   const { tag = 'latest' } = splitImage(image);
   if (highestTag === tag || !/\d/.test(tag)) return 'up to date';

@@ -1,11 +1,11 @@
-/** Chooses the lines around a match, as `-A` and `-B` of grep do. */
+/** Selects context lines around a match, like grep's `-A` and `-B`. */
 import type { FoundLine, LogSearch } from './log-search.ts';
 
 export type Around = Pick<LogSearch, 'before' | 'after'>;
 
 export const wantsContext = ({ before = 0, after = 0 }: Around): boolean => before + after > 0;
 
-/** Gets each line of one log in turn, and returns those that are to be shown now. */
+/** Takes each line of a log in order, and returns the lines to output now. */
 export type TakeLine<T> = (line: T, isMatch: boolean) => (T & Pick<FoundLine, 'isContext' | 'beginsGroup'>)[];
 
 export function contextTaker<T extends object>({ before = 0, after = 0 }: Around): TakeLine<T> {

@@ -1,8 +1,8 @@
-/** Which logs a search is about, and the words for them and for what they lack. */
+/** Selects the logs that a search covers, and formats their names and gaps. */
 import { instanceName } from '../../model/instance-name.ts';
 import type { FoundLine, LogSearch, MissingLogs } from './log-search.ts';
 
-/** The two streams of a container reach its log so much out of order. More than that is a jump of the clock. */
+/** How far out of order a container's stdout and stderr can reach its log. Anything more is a clock jump. */
 export const disorderMs = 100;
 
 export interface LogOwner {
@@ -24,7 +24,7 @@ export const logName = (log: LogOwner): string =>
 export const tailGroup = ({ tailEach }: LogSearch, log: LogOwner): string =>
   tailEach === true ? logName(log) : '';
 
-/** Whether the names of a search allow this owner. */
+/** Whether the owner matches the search's name and kind filters. */
 export function isNamed({ lrp, task, kind }: LogSearch, owner: LogOwner): boolean {
   if (kind !== undefined && kind !== owner.kind) return false;
   if (lrp === undefined && task === undefined) return true;
@@ -43,7 +43,7 @@ function periodText(from: number | undefined, to: number | undefined, timeOf: Ti
   return timeOf(from) === timeOf(to) ? ` at ${timeOf(to)}` : ` from ${timeOf(from)} to ${timeOf(to)}`;
 }
 
-/** `lines of web/2 on host-b before 03:12:00 are missing: …`. Escape it before you show it. */
+/** Returns text such as `logs for web/2 on host-b before 03:12:00 are missing: …`. Escape it before display. */
 export function missingText({ reason, cellId, name, from, to, text }: MissingLogs, timeOf: TimeOf): string {
   const lines = `logs ${name === undefined ? '' : `for ${name} `}on ${cellId}${periodText(from, to, timeOf)}`;
   if (reason === 'clock') return `${lines} may be out of order: ${text}`;

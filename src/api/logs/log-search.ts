@@ -1,4 +1,4 @@
-/** A search in the logs that cells keep: what a client asks, what a server asks a cell, and the messages that answer. */
+/** Log search schemas: the client's query, the server's request to a cell, and the response messages. */
 import { z } from 'zod';
 import { cellIdSchema, domainNameSchema } from '../../model/ids.ts';
 
@@ -9,35 +9,35 @@ const namesMax = 1_000;
 const nameSchema = z.string().regex(/^[\w-]{1,256}(\/(0|[1-9]\d{0,8}))?$/, 'must be NAME or NAME/INDEX');
 const flagSchema = z.union([z.boolean(), z.stringbool()]).optional();
 
-/** A line must fit all fields that are set. It needs only one of the names in `lrp` and `task`. */
+/** A line must match every field that is set, and any one of the names in `lrp` and `task`. */
 export const logQuerySchema = z.object({
   /** `web`, or `web/2` for one index. */
   lrp: z.array(nameSchema).max(namesMax).optional(),
   task: z.array(nameSchema).max(namesMax).optional(),
   application: domainNameSchema.optional(),
   cell: cellIdSchema.optional(),
-  /** Only LRPs, or only tasks. */
+  /** Limits the search to services or to tasks. */
   kind: z.enum(['lrp', 'task']).optional(),
   definition: z.coerce.number().int().min(1).optional(),
   /** One instance, or one attempt of a task. */
   instanceGuid: z.string().max(256).optional(),
-  /** Empty: only main containers. */
+  /** An empty string selects only main containers. */
   sidecar: z.string().max(256).optional(),
-  /** In ms since 1970, by the clocks of the cells. Both ends belong to the period. */
+  /** Inclusive time range, in ms since 1970 by the hosts' clocks. */
   since: z.coerce.number().optional(),
   until: z.coerce.number().optional(),
   stream: z.enum(['stdout', 'stderr']).optional(),
-  /** A regular expression. One that could take very long is searched as plain text. */
+  /** A regular expression. Patterns that could be very slow are matched as plain text. */
   grep: z.string().max(1_000).optional(),
   ignoreCase: flagSchema,
   /** Only lines that `grep` does not match. */
   invert: flagSchema,
-  /** Also so many lines of the same container before and after each match. `tail` does not count them. */
+  /** Number of context lines from the same container before and after each match. Not counted by `tail`. */
   before: z.coerce.number().int().min(0).max(logContextMax).optional(),
   after: z.coerce.number().int().min(0).max(logContextMax).optional(),
-  /** Only the last lines that fit. */
+  /** Returns only this many of the most recent matching lines. */
   tail: z.coerce.number().int().min(1).max(logTailMax).optional(),
-  /** `tail` counts for each index, task and sidecar. Otherwise it counts all lines together. */
+  /** Applies `tail` to each instance, task and sidecar separately instead of to all lines. */
   tailEach: flagSchema,
 });
 export type LogSearch = z.infer<typeof logQuerySchema>;
@@ -60,25 +60,25 @@ const foundLogSchema = z.object({
   cellId: z.string(),
   definition: z.number().optional(),
   sidecar: z.string().optional(),
-  /** With `tail`, from a cell: how many of its lines follow. */
+  /** Number of lines that follow for this log. Sent by hosts for `tail` queries. */
   count: z.number().optional(),
 });
 export type FoundLog = z.infer<typeof foundLogSchema>;
 
 const timeSchema = z.number().min(-8.64e15).max(8.64e15);
 
-/** With `gap` and `dropped`, Skep says in `text` that lines are missing between `from` and `at`. */
+/** For `gap` and `dropped`, `text` is a note from Skep that lines are missing between `from` and `at`. */
 const foundLineSchema = z.object({
   log: z.number().int(),
   at: timeSchema,
   stream: z.enum(['stdout', 'stderr', 'gap', 'dropped']),
-  /** As the workload wrote it, without secrets. Escape it before it reaches a terminal. */
+  /** The workload's raw output, with secrets masked. Escape it before printing to a terminal. */
   text: z.string(),
   /** The next line of this stream continues it. */
   goesOn: z.boolean().optional(),
-  /** With `before` or `after`: it is only near a match. */
+  /** With `before` or `after`, marks a context line. */
   isContext: z.boolean().optional(),
-  /** With `before` or `after`: the line before it in its log is left out. */
+  /** With `before` or `after`, indicates that the preceding line of this log was omitted. */
   beginsGroup: z.boolean().optional(),
   from: timeSchema.optional(),
 });
@@ -91,43 +91,46 @@ export type FoundLine = z.infer<typeof foundLineSchema>;
 const lastStoredSchema = z.object({ at: timeSchema, count: z.number(), highest: timeSchema });
 export type LastStored = z.infer<typeof lastStoredSchema>;
 
-/** Where the search ends in the log of a container that a record names now. A client that follows continues there. */
+/** Where the search ends in a current container's log. A client that follows logs resumes from there. */
 const presentLogSchema = z.object({
   instanceGuid: z.string(),
   sidecar: z.string().optional(),
-  /** Absent: no line is stored. */
+  /** Omitted if no lines are stored. */
   last: lastStoredSchema.optional(),
-  /** The engine has newer lines, which the cell could not store. */
+  /** The engine has newer lines that the host could not store. */
   isLate: z.boolean().optional(),
 });
 export type PresentLog = z.infer<typeof presentLogSchema>;
 
-/** A period that the answer lacks. An absent end is open. */
+/** A period missing from the results. An omitted bound is open-ended. */
 const missingLogsSchema = z.object({
   /**
-   * `away`, `removed`, `older` (its release keeps no logs) and `failed` are about a cell. `limit`: the cell has deleted
-   * the lines. `late`: it has not stored them yet. `unsaved`: its disk did not take them.
-   * `damaged`: a log has lost the name of its owner. `clock`: they are there, but their times are wrong.
+   * `away`, `removed`, `older` (its release stores no logs) and `failed` describe a host. `limit`: the lines were
+   * deleted. `late`: they are not stored yet. `unsaved`: they could not be written to disk. `damaged`: a log's owner is
+   * unknown. `clock`: the lines exist, but their timestamps are wrong.
    */
   reason: z.enum(['away', 'removed', 'older', 'failed', 'limit', 'late', 'unsaved', 'damaged', 'clock']),
   cellId: z.string(),
-  /** `web/2`, or a task. Absent: all logs of the cell. */
+  /** `web/2` or a task name. Omitted if all of the host's logs are affected. */
   name: z.string().optional(),
   from: timeSchema.optional(),
   to: timeSchema.optional(),
-  /** Why, for people. */
+  /** A human-readable reason. */
   text: z.string(),
 });
 export type MissingLogs = z.infer<typeof missingLogsSchema>;
 
-/** `begun` comes first and `end` last. A log is named before its first line. Lines come in the order of time. */
+/**
+ * `begun` comes first and `end` last. Each log is announced before its first line, and lines are in chronological
+ * order.
+ */
 export const logMessageSchema = z.discriminatedUnion('type', [
-  /** `cells`, from a server: those that search. */
+  /** In a server's message, `cells` lists the hosts being searched. */
   z.object({
     type: z.literal('begun'),
     present: z.array(presentLogSchema),
     cells: z.array(z.string()).optional(),
-    /** `before` and `after` are honoured. An older server or cell ignores them. */
+    /** True if `before` and `after` are supported. Older servers and hosts ignore them. */
     hasContext: z.boolean().optional(),
   }),
   z.object({ type: z.literal('logs'), logs: z.array(foundLogSchema) }),

@@ -20,7 +20,7 @@ const first = admitToMesh(
 const admit = (more: Partial<MeshJoinRequest>, name = 'b') =>
   admitToMesh(name as CellId, request(more), range, [first]);
 
-test('a new host gets the next address, and one that asks again keeps its own', () => {
+test('a new host gets the next address, and a retrying host keeps its address', () => {
   expect([first.address, admit({}).address, admit({}, 'a').address]).toEqual([
     '10.9.0.1',
     '10.9.0.2',
@@ -29,7 +29,7 @@ test('a new host gets the next address, and one that asks again keeps its own', 
   expect(twinAddress(range, '10.9.0.2')).toBe('10.9.0.130');
 });
 
-test('the address of a removed host is given again only when no other is left', () => {
+test("reuses a removed host's address only when no other is free", () => {
   const all = Array.from({ length: 126 }, (_, at) => `10.9.0.${at + 1}`);
   expect(nextAddress(range, ['10.9.0.1', '10.9.0.3'])).toBe('10.9.0.4');
   expect(nextAddress(range, all.toSpliced(1, 1))).toBe('10.9.0.2');
@@ -50,7 +50,7 @@ test('an endpoint may be IPv6', () => {
   expect(admit({ endpoint: '[2001:db8::1]:7403' }).endpoint).toBe('[2001:db8::1]:7403');
 });
 
-test('the default route of a VPN is no obstacle', () => {
+test("a VPN's default route does not conflict with the mesh", () => {
   expect(admit({ routes: ['0.0.0.0/1', 'nonsense'] }).name).toBe('b');
 });
 
@@ -62,16 +62,16 @@ test.each([
   ...['example.com', '127.0.0.1', '0.0.0.0', '::', 'fe80::1', '203.0.113.5:0', '203.0.113.5:70000'].map(
     (text) => [text, undefined],
   ),
-])('the endpoint %s', (text = '', endpoint) => {
+])('normalizes or rejects the endpoint %s', (text = '', endpoint) => {
   expect(endpointOf(text, 7403)).toBe(endpoint);
 });
 
 test.each(['192.0.2.1:7403\n[Peer]', 'face.de:7403', '192.0.2.1:99999', '192.0.2.1'])(
-  'no host gets %j into the settings of the others',
+  'the endpoint schema rejects %j',
   (text) => expect(meshEndpointSchema.safeParse(text).success).toBe(false),
 );
 
-test('a restored list counts more than any before it', () => {
+test('a list from after a restore is newer than any earlier list', () => {
   const list = (epoch: number, revision: number) => ({ epoch, revision, hosts: [], servers: [] });
   const others = [list(5, 9), list(5, 10), list(6, 1), list(0, 99)];
   expect(others.map((one) => isOlderList(one, list(5, 10)))).toEqual([true, false, false, true]);

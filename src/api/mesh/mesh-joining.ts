@@ -1,4 +1,4 @@
-/** Who gets into the mesh, and the refusals. Both sides of a join use them. */
+/** Mesh admission rules and errors, used by both sides of a join. */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
 import { splitPort } from '../../model/address.ts';
@@ -26,7 +26,7 @@ export const noMesh = (): SkepError =>
     hint: `remove --mesh, or ${wayToMove}`,
   });
 
-/** Throws when the mesh would take away addresses that the host uses. */
+/** Throws if the mesh range conflicts with one of the host's routes. */
 export function checkRange(name: string, range: string, routes: readonly string[]): void {
   const route = routeInto(range, routes);
   if (route === undefined) return;
@@ -68,7 +68,7 @@ export function checkClaim(host: MeshHost, all: readonly MeshHost[]): void {
   });
 }
 
-/** The record of a host that joins. It keeps its address when it asks again. Throws the refusal. */
+/** Returns the record for a joining host, or throws if it is rejected. A host that retries keeps its address. */
 export function admitToMesh(
   name: CellId,
   request: MeshJoinRequest,

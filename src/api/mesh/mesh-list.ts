@@ -1,17 +1,17 @@
-/** What servers tell a host of the mesh. */
+/** The mesh state that servers send to hosts. */
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
 import { meshEndpointSchema, meshHostSchema } from '../../model/mesh.ts';
 
-/** A server holds back an answer without news for so long. */
+/** How long a server holds a long poll open when nothing has changed. */
 export const syncHoldMs = 10_000;
 
 export const meshListSchema = z.object({
-  /** The time of the last restore, after which revisions began again. 0: there was none. */
+  /** Time of the last restore, which resets revisions, or 0 if there was none. */
   epoch: z.number(),
   revision: z.number(),
   hosts: z.array(meshHostSchema),
-  /** Each with the port of its API. */
+  /** The servers and their API ports. */
   servers: z.array(z.object({ name: z.string(), port: z.number().int() })),
 });
 export type MeshList = z.infer<typeof meshListSchema>;
@@ -20,10 +20,10 @@ export type MeshList = z.infer<typeof meshListSchema>;
 export const isOlderList = (list: MeshList, than: MeshList): boolean =>
   list.epoch < than.epoch || (list.epoch === than.epoch && list.revision < than.revision);
 
-/** What the reports say about one host, as far as the host that asks needs it. */
+/** A peer's reported state, limited to what the requesting host needs. */
 export const peerViewSchema = z.object({
   name: cellIdSchema,
-  /** `false`: its agent is silent, so it cannot change its paths. */
+  /** False if its agent has stopped reporting, so it cannot change its paths. */
   isFresh: z.boolean(),
   /** Its direct path to you works. */
   reachesYou: z.boolean(),
@@ -31,9 +31,9 @@ export const peerViewSchema = z.object({
   via: cellIdSchema.optional(),
   /** Hosts with an endpoint to which it has no direct path. */
   misses: z.array(cellIdSchema),
-  /** Where a host with an endpoint sees its packets come from. */
+  /** Its source address, as seen by a host with an endpoint. */
   seenAt: meshEndpointSchema.optional(),
-  /** Only when it is behind the same NAT as you. */
+  /** Its local endpoints, if it is behind the same NAT as you. */
   local: z.array(meshEndpointSchema),
 });
 export type PeerView = z.infer<typeof peerViewSchema>;

@@ -1,4 +1,4 @@
-/** The routes of the mesh. Hosts call them through the tunnel, and at a server's outer address when that fails. */
+/** Mesh routes. Hosts call them through the tunnel, falling back to a server's external address. */
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
 import { meshEndpointSchema, meshHostSchema, meshKeySchema } from '../../model/mesh.ts';

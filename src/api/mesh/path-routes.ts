@@ -3,16 +3,16 @@ import { z } from 'zod';
 import { paths } from '../paths.ts';
 
 const meshPathSchema = z.object({
-  /** The two hosts, in the order of their names. */
+  /** The two hosts, sorted by name. */
   hosts: z.tuple([z.string(), z.string()]),
   /** `unknown`: neither host has reported on it lately. */
   state: z.enum(['direct', 'relayed', 'broken', 'unknown']),
-  /** The host that relays. */
+  /** The relay host. */
   via: z.string().optional(),
   roundTripMs: z.number().optional(),
-  /** Since the last handshake of the two hosts with each other. Absent: there was none. */
+  /** Time since the two hosts' last handshake. Omitted if there was none. */
   handshakeAgeMs: z.number().optional(),
-  /** The largest packet that passes, in bytes. Absent: not measured. */
+  /** The largest packet that gets through, in bytes, if measured. */
   largestPacket: z.number().int().optional(),
   /** What is wrong with it, and what to do. */
   fault: z.object({ text: z.string(), hint: z.string() }).optional(),
@@ -23,9 +23,9 @@ const meshHostViewSchema = z.object({
   name: z.string(),
   /** Its address in the mesh. */
   address: z.string(),
-  /** Absent: it is behind NAT. */
+  /** Omitted for hosts behind NAT. */
   endpoint: z.string().optional(),
-  /** `kernel` or `wireguard-go`. Absent: it has not reported lately, or its interface is down. */
+  /** `kernel` or `wireguard-go`. Omitted if the host has not reported recently or its interface is down. */
   driver: z.string().optional(),
 });
 

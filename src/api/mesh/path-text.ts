@@ -1,4 +1,4 @@
-/** A path of the mesh in words, for commands, the doctor and the terminal UI. */
+/** Describes mesh paths for the CLI, the doctor and the terminal UI. */
 import { spanOf } from '../../base/core/words.ts';
 import { meshMtu } from '../../model/mesh.ts';
 import type { MeshPath } from './path-routes.ts';
@@ -34,10 +34,10 @@ export function pathText(path: MeshPath): string {
   return `${pathName(path)}: ${facts.join(', ')}${path.fault ? `; ${path.fault.text}` : ''}`;
 }
 
-/** A page shows so many, besides those that need a look. Six hosts have 15. */
+/** The maximum number of paths on a page. A mesh of six hosts has 15. */
 const shownMax = 15;
 
-/** All paths of a small mesh. Of a large one, the worst. */
+/** Returns all paths of a small mesh, or the worst paths of a large one. */
 export function fewPaths(all: readonly MeshPath[]): { shown: readonly MeshPath[]; more: number } {
   if (all.length <= shownMax) return { shown: all, more: 0 };
   const rank = (path: MeshPath): number =>

@@ -6,8 +6,9 @@ interface Server {
 }
 
 /**
- * Undefined: this client has no way to it, because it is behind NAT or has not finished its join.
- * @param isOnHost the client comes through the local socket or ssh. Behind 1:1 NAT, a host may not reach its own outer address
+ * Returns undefined if the client cannot reach the server, because it is behind NAT or still joining.
+ * @param isOnHost the client connected through the local socket or SSH. Behind 1:1 NAT, a host may be unable to reach
+ * its own external address
  */
 export function addressFrom(server: Server, all: readonly Server[], isOnHost = false): string | undefined {
   if (!isOnHost && all.some(({ outerAddress }) => outerAddress !== undefined)) return server.outerAddress;

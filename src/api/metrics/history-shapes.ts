@@ -1,4 +1,4 @@
-/** The history of metrics. Cells keep one row a minute, and servers ask for the rows of a period. */
+/** Metric history schemas. Cells store one row per minute, and servers query them by period. */
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
 
@@ -11,19 +11,19 @@ export const seriesMax = 1_000;
 export const seriesKinds = ['instance', 'host', 'volume', 'route'] as const;
 export type SeriesKind = (typeof seriesKinds)[number];
 
-/** `cpu` also stands for the requests of a route, and `memory` for the size of a volume. */
+/** `cpu` sorts routes by requests, and `memory` sorts volumes by size. */
 const seriesOrders = ['cpu', 'memory', 'network', 'disk', 'name'] as const;
 export type SeriesOrder = (typeof seriesOrders)[number];
 
 const measure = z.number().optional();
 
-/** What was not measured is absent. */
+/** Unmeasured values are omitted. */
 const pointSchema = z.object({
-  /** When its time begins, in ms since 1970. */
+  /** Start of the interval, in ms since 1970. */
   at: z.number(),
-  /** How many rows of one minute it is made of. */
+  /** Number of one-minute samples in this point. */
   minutes: z.number(),
-  /** The mean. For an instance 100 is one core, and for a host all cores. */
+  /** Mean CPU usage. 100 is one core for an instance, and all cores for a host. */
   cpuPercent: measure,
   /** The mean of the busiest minute. */
   cpuPeakPercent: measure,
@@ -45,7 +45,7 @@ const pointSchema = z.object({
   requests: measure,
   /** Requests that got status 5xx or found no instance. */
   errors: measure,
-  /** Mean time until an answer begins. */
+  /** Mean time to the start of the response. */
   latencyMs: measure,
 });
 export type Point = Readonly<z.infer<typeof pointSchema>>;
@@ -54,14 +54,14 @@ export type Measure = Exclude<keyof Point, 'at' | 'minutes'>;
 const cellSeriesSchema = z.object({
   /** `web/0`, or the name of a task, a host, a volume or a route. */
   name: z.string(),
-  /** The oldest first. A step without rows has no point. */
+  /** Oldest first. Intervals without data are omitted. */
   points: z.array(pointSchema).max(pointsMax),
 });
 export type CellSeries = Readonly<z.infer<typeof cellSeriesSchema>>;
 
 const time = z.number().int().min(0).max(Date.UTC(9999, 0));
 
-/** What a server asks a cell. The period begins and ends at whole minutes, and `until` is not part of it. */
+/** A server's history request to a cell. The period is aligned to whole minutes, and `until` is exclusive. */
 export const historyAskSchema = z.object({
   of: z.enum(seriesKinds),
   name: z.string().optional(),
@@ -76,9 +76,9 @@ export type HistoryAsk = Readonly<z.infer<typeof historyAskSchema>>;
 export const cellHistorySchema = z.object({
   series: z.array(cellSeriesSchema).max(seriesMax),
   more: z.number(),
-  /** The cell's time of day. */
+  /** The current time by the host's clock. */
   now: z.number(),
-  /** What its files lack in the period, and why. */
+  /** Gaps in the host's data for the period, with reasons. */
   gaps: z.array(z.string().max(1_000)).max(10),
 });
 export type CellHistory = Readonly<z.infer<typeof cellHistorySchema>>;
@@ -108,7 +108,7 @@ export const historyQuerySchema = z.object({
 export type HistoryQuery = z.infer<typeof historyQuerySchema>;
 
 export const seriesSchema = cellSeriesSchema.extend({
-  /** The cells that have rows of it in the period. */
+  /** The hosts that have data for this series in the period. */
   cells: z.array(z.string()),
   /** The whole period as one point. */
   total: pointSchema,
@@ -117,9 +117,12 @@ export type Series = Readonly<z.infer<typeof seriesSchema>>;
 
 const missingSchema = z.object({
   cell: z.string(),
-  /** `away`, `older`, `silent`, `lost` (it was away in the period), `clock` (its rows may have wrong times) or `gap` (its files lack rows). */
+  /**
+   * `away`, `older`, `silent`, `lost` (offline during the period), `clock` (timestamps may be wrong) or `gap` (data is
+   * missing).
+   */
   code: z.string(),
-  /** A whole sentence, with the name of the cell. */
+  /** A complete sentence that includes the host name. */
   text: z.string(),
 });
 export type Missing = Readonly<z.infer<typeof missingSchema>>;
@@ -133,19 +136,19 @@ const markSchema = z.object({
 export type Mark = Readonly<z.infer<typeof markSchema>>;
 
 export const historySchema = z.object({
-  /** The query asked for instances, but its name is that of a cell. So the series is that of its host. */
+  /** True if an instance query named a host, so the series is for that host. */
   isHost: z.boolean().optional(),
   since: z.number(),
-  /** The first moment after the period. */
+  /** Exclusive end of the period. */
   until: z.number(),
-  /** The time of one point. */
+  /** Interval between points. */
   stepMs: z.number(),
   /** In the order of `sort`. */
   series: z.array(seriesSchema),
-  /** How many series the cells and the server have left out, because of `limit`. */
+  /** Number of series omitted because of `limit`. */
   more: z.number(),
   missing: z.array(missingSchema),
-  /** Only for a query with a name. The oldest first, and of each kind at most one in a step. */
+  /** Only for queries with a name. Oldest first, with at most one of each kind per interval. */
   marks: z.array(markSchema),
 });
 export type MetricHistory = Readonly<z.infer<typeof historySchema>>;

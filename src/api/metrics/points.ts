@@ -1,4 +1,4 @@
-/** Joins points: the minutes of a step, the steps of a period, and what several cells know about one series. */
+/** Aggregates points: minutes into steps, steps into a period, and one series across several cells. */
 import { naturalKey } from '../../base/core/words.ts';
 import type { Measure, Point, SeriesOrder } from './history-shapes.ts';
 
@@ -39,7 +39,7 @@ export class PointSum {
     this.#io.add(point.ioBytesPerS, point.minutes);
     this.#latency.add(point.latencyMs, point.requests ?? 0);
     rest.cpuPeakPercent = higher(rest.cpuPeakPercent, point.cpuPeakPercent ?? point.cpuPercent);
-    // An update may change the limit. A reading belongs to the limit that it had.
+    // An update may change the limit, so keep each reading with the limit that applied to it.
     if (point.memoryBytes !== undefined && point.memoryBytes >= (rest.memoryBytes ?? 0)) {
       rest.memoryBytes = point.memoryBytes;
       rest.memoryLimitBytes = point.memoryLimitBytes;
@@ -71,12 +71,12 @@ export class PointSum {
 
 export interface Period {
   readonly since: number;
-  /** The first moment after it. */
+  /** Exclusive end of the period. */
   readonly until: number;
   readonly stepMs: number;
 }
 
-/** Takes points in any order, and makes one of each step. It drops those outside the period. */
+/** Aggregates unordered points into one per step, dropping those outside the period. */
 export class Steps {
   readonly #period: Period;
   readonly #sums = new Map<number, PointSum>();
@@ -122,7 +122,7 @@ interface Weighed {
   readonly total: Point;
 }
 
-/** The heaviest first. Of equal ones, `web/2` comes before `web/10`. */
+/** Sorts by usage, highest first. Ties use natural order, so `web/2` precedes `web/10`. */
 export const inOrder =
   (order: SeriesOrder) =>
   (a: Weighed, b: Weighed): number =>

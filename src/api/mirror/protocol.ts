@@ -87,7 +87,7 @@ export const followerStatusSchema = z.object({
 });
 export type FollowerStatus = z.infer<typeof followerStatusSchema>;
 
-/** The most that responded when a follower's host tried to reach the primary. */
+/** The highest layer that responded when a follower's host probed the primary. */
 export const primaryProbeSchema = z.enum(['database', 'kernel', 'nothing']);
 export type PrimaryProbe = z.infer<typeof primaryProbeSchema>;
 

@@ -19,7 +19,7 @@ function expectNoLoss(followers: readonly string[], event?: Parameters<typeof ex
 test('no order of faults and late requests loses a commit', { timeout }, () => expectNoLoss(['a']));
 
 longTest(
-  'nor does any while a second follower replaces the first',
+  'no commit is lost while a second follower replaces the first',
   async () => expectNoLoss(['a', 'b']),
   timeout,
 );

@@ -1,4 +1,4 @@
-/** Routes with which `skep host add --restore` brings the data and the services back. */
+/** Routes that `skep host add --restore` uses to restore data and services. */
 import { z } from 'zod';
 import { cellIdSchema, domainNameSchema } from '../../model/ids.ts';
 import { recoverySchema } from '../../model/recovery.ts';
@@ -19,28 +19,28 @@ export type VolumeOrder = z.infer<typeof volumeOrderSchema>;
 
 export const recoveryViewSchema = z.object({
   clusterId: z.string(),
-  /** Absent: the cluster was not restored on new hosts. */
+  /** Omitted unless the cluster was restored onto new hosts. */
   recovery: recoverySchema.optional(),
-  /** Those that are away too. */
+  /** All hosts, including offline ones. */
   hosts: z.array(z.string()),
-  /** Those that are present. */
+  /** The hosts that are online. */
   cells: z.array(z.string()),
-  /** `true`: nobody has put anything into the cluster. */
+  /** True if nothing has been created in the cluster. */
   isEmpty: z.boolean(),
-  /** `true`: it has taken over the target of its backups. */
+  /** True if the cluster has taken ownership of its backup target. */
   ownsTarget: z.boolean(),
   volumes: z.array(
     z.object({
       volume: z.string(),
-      /** `waiting`: it has no data, and needs an order or a person. */
+      /** `waiting`: the volume has no data, and needs a restore request or manual action. */
       state: z.enum(['ready', 'restoring', 'waiting']),
       home: z.string().optional(),
-      /** `true`: it is ready only because somebody has let it begin empty. */
+      /** True if the volume is ready only because a user let it start empty. */
       beganEmpty: z.boolean().optional(),
       text: z.string(),
     }),
   ),
-  /** The LRPs that do not run yet, at most 1,000. `isStarting`: it needs only time. */
+  /** Up to 1,000 services that are not running yet. `isStarting` means that no action is needed. */
   lrps: z.array(z.object({ guid: z.string(), isStarting: z.boolean(), text: z.string() })),
 });
 export type RecoveryView = z.infer<typeof recoveryViewSchema>;

@@ -1,4 +1,4 @@
-/** Routes for rehearsals of applications, and for drills of backups. */
+/** Routes for application rehearsals and backup drills. */
 
 import { z } from 'zod';
 import { applicationNameSchema } from '../../model/application.ts';
@@ -27,14 +27,14 @@ export const rehearsalPlanSchema = z.object({
   services: z.array(z.object({ name: z.string(), image: z.string(), instances: z.number().int() })),
   /** Without `from`, a volume starts empty. */
   volumes: z.array(z.object({ name: z.string(), from: dataSourceSchema.optional() })),
-  /** What the copies take on each cell at first. A snapshot takes nothing until it is written. */
+  /** Initial disk space needed on each host. A snapshot uses none until it is written to. */
   room: z.array(z.object({ cellId: z.string(), neededBytes: z.number(), freeBytes: z.number() })),
-  /** The real LRPs that are paused while their volumes are copied. */
+  /** The live services that are paused while their volumes are copied. */
   pauses: z.array(z.string()),
   pauseLimitMs: z.number(),
   /** The longest pause of the last rehearsal of this application. */
   lastPauseMs: z.number().optional(),
-  /** Where the copy differs from the real thing. */
+  /** How the copy differs from the live application. */
   notes: z.array(z.string()),
 });
 export type RehearsalPlan = z.infer<typeof rehearsalPlanSchema>;

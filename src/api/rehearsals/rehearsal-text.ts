@@ -1,4 +1,4 @@
-/** Rehearsals in words, for servers and clients. */
+/** Rehearsal labels shared by servers and clients. */
 
 import type { Rehearsal } from '../../model/rehearsal.ts';
 

@@ -8,14 +8,14 @@ const problem = (answers: Record<string, Knock['answer']>) =>
     ['10.0.0.1'],
   );
 
-test('a stale AAAA record stops the order only if somebody answers there', () => {
+test('a stale AAAA record blocks the order only if another server responds there', () => {
   expect(problem({ '192.0.2.1': 'edge', 'fd00::9': 'other' })).toMatch(
     /AAAA record .* fd00::9.* delete this record/,
   );
   expect(problem({ '192.0.2.1': 'edge', 'fd00::9': 'none' })).toBeUndefined();
 });
 
-test('each other fault has its own remedy', () => {
+test('suggests a specific fix for each DNS or reachability problem', () => {
   expect(problem({})).toContain('Add an A record');
   expect(problem({ '10.0.0.1': 'other' })).toContain('skep doctor');
   expect(problem({ '192.0.2.1': 'none' })).toContain('--nat-address 192.0.2.1');

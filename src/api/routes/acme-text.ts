@@ -1,6 +1,6 @@
-/** Says in plain words why a name cannot be proved, and why a CA refuses. */
+/** Explains hostname validation failures and CA errors in plain language. */
 
-/** What came back from port 80 of an address of the name. */
+/** The result of probing port 80 at one of a hostname's addresses. */
 export interface Knock {
   readonly address: string;
   readonly answer: 'edge' | 'other' | 'none';
@@ -9,8 +9,8 @@ export interface Knock {
 }
 
 /**
- * Why the CA would not reach an edge host. A silent address beside a good one is no reason: this server may lack
- * IPv6, and CAs then try IPv4 too. But they believe a wrong answer.
+ * Returns why the CA would not reach an edge host. An unresponsive address is fine if another works: this server may
+ * lack IPv6, and CAs fall back to IPv4. A wrong response does fail validation.
  */
 export function nameProblem(
   host: string,
@@ -49,7 +49,7 @@ const wrongEmail = 'rejected the email address. To change it: skep https set --e
 const wrongName =
   'does not issue certificates for this hostname. Add your own certificate, or run: skep https set --internal-for DOMAIN';
 
-/** By the error types of RFC 8555. */
+/** Keyed by RFC 8555 error type. */
 const refusals = new Map([
   ['connection', unreachable],
   ['incorrectResponse', wrongAnswer],
@@ -72,7 +72,7 @@ export interface Refusal {
   readonly detail?: string | undefined;
 }
 
-/** @param isOfProof `unauthorized` is about the proof there, and about the account elsewhere */
+/** @param isOfProof whether the error is from a challenge. Otherwise `unauthorized` refers to the account */
 export function refusalText({ type, detail }: Refusal, isOfProof: boolean): string {
   const code = type.slice(type.lastIndexOf(':') + 1);
   const text =

@@ -1,9 +1,12 @@
-/** What lists, plans and `skep why` say about autoscaling. */
+/** Autoscaling text for lists, plans and `skep why`. */
 import type { Autoscale } from '../../model/autoscale.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Difference } from '../status/plan-shapes.ts';
 
-/** Skep has stopped its last instance. An LRP that an operator has stopped does not sleep: no request starts it. */
+/**
+ * Whether the autoscaler has scaled the LRP to zero. An LRP stopped by an operator is not asleep, and requests do not
+ * start it.
+ */
 export const isAsleep = ({ instances, autoscaled, removedAt }: DesiredLrp): boolean =>
   instances === 0 && autoscaled !== undefined && removedAt === undefined;
 
@@ -12,7 +15,7 @@ export const asleepWords = 'scaled to zero until the next request';
 export const noRouteNote = ({ guid, autoscale }: DesiredLrp): string =>
   `Skep cannot count requests to ${guid}${autoscale?.min === 0 ? ' or scale it to zero' : ''} until it has a route: skep route add HOST ${guid}`;
 
-/** Never rounded, because the operator has typed it. */
+/** Not rounded, because this is a value that the operator entered. */
 export function waitText(ms: number): string {
   if (ms % 3_600_000 === 0) return `${ms / 3_600_000} h`;
   return ms % 60_000 === 0 ? `${ms / 60_000} min` : `${ms / 1_000} s`;
@@ -40,6 +43,6 @@ export function autoscaleDifferences(before: DesiredLrp, next: DesiredLrp): Diff
   ];
 }
 
-/** The same for the event log. */
+/** Formats autoscaling changes for the event log. */
 export const autoscaleChanges = (before: DesiredLrp, next: DesiredLrp): string[] =>
   autoscaleDifferences(before, next).map(({ field, after }) => `${field} ${after}`);

@@ -1,6 +1,6 @@
 /**
- * Refusals and ends of tasks in a few words, for one line of a list. The cause comes first, because a narrow screen cuts
- * the end. The sentences of `skep why` are in why-instance.ts.
+ * Short descriptions of placement failures and task outcomes for list rows. The cause comes first, because narrow
+ * screens truncate the end. The full sentences for `skep why` are in why-instance.ts.
  */
 
 import { formatMb } from '../../base/core/text.ts';
@@ -29,7 +29,7 @@ export function taskEndText({ crashCause, cause, failureReason = 'failed' }: Tas
   }
 }
 
-/** What the work needs, from its definition. */
+/** The resources that the workload's definition requires. */
 export interface Need {
   readonly memoryMb: number;
   readonly diskMb: number;
@@ -104,7 +104,7 @@ export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith:
     case 'none':
       return 'no suitable host';
     default:
-      // An older release wrote no cause, or a later one an unknown cause.
+      // Older releases store no cause, and newer ones may store an unknown one.
       return refusal.message;
   }
 }
@@ -124,7 +124,7 @@ function roomText({ cause, nearest }: Refusal, need: Need | undefined): string {
     return `${needs}; ${nearest.cellId} lacks ${nearest.lacks}`;
   const needed = need?.[only] ?? 0;
   const free = formatMb(Math.max(0, needed - missing));
-  // Rounded, the two may be the same.
+  // The two sizes may look equal after rounding.
   if (free === formatMb(needed)) return `${needs}; ${nearest.cellId} is ${formatMb(missing)} short`;
   return `${needs}; at most ${free} free, on ${nearest.cellId}`;
 }
@@ -134,7 +134,7 @@ function tagsText({ cells, counts }: Refusal, wanted: readonly string[], lostWit
   const tags = `tag${wanted.length === 1 ? '' : 's'} ${wanted.join(', ')}`;
   const lost = lostWith(wanted);
   const [first] = lost;
-  // Otherwise a cell that is there may have the tags, but lacks something else.
+  // Otherwise an online cell may have the tags but fail another requirement.
   const isNowhere = counts['placement tags'] === cells;
   if (first === undefined || !isNowhere)
     return `no host${isNowhere ? '' : ' with free capacity'} has ${tags}`;

@@ -14,7 +14,7 @@ test.each([
     'toomanyrequests: You have reached your pull rate limit.',
     'toomanyrequests: You have reached your pull rate limit.',
   ],
-])('of a registry that does not answer, its name and the last cause: %s', (said, text) => {
+])('shortens a registry connection error to the host and root cause: %s', (said, text) => {
   expect(crashText({ code: 'image-unreachable', said })).toBe(`failed to pull image: ${text}`);
 });
 
@@ -23,6 +23,6 @@ test.each([
   [{}, 2, 'out of memory twice'],
   [{ status: 3, line: 'the import has failed' }, 1, 'out of memory, then exit 3: the import has failed'],
   [{ status: 0 }, 3, 'out of memory 3 times, then exit 0'],
-])('a kill for memory does not hide how the main process ended: %o', (end, count, text) => {
+])("an OOM kill does not hide the main process's exit status: %o", (end, count, text) => {
   expect(crashText({ code: 'out-of-memory', ...end }, count)).toBe(text);
 });

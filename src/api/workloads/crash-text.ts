@@ -6,8 +6,8 @@ import { lastWords } from '../../model/last-words.ts';
 import type { Task } from '../../model/task.ts';
 
 /**
- * `exit 3: cannot open /etc/mailer.conf`.
- * @param count how often it crashed
+ * Returns text such as `exit 3: cannot open /etc/mailer.conf`.
+ * @param count the number of crashes
  */
 export function crashText(cause: CrashCause | undefined, count = 1): string {
   if (cause === undefined) return 'crashed';
@@ -25,14 +25,17 @@ function exitedText(cause: CrashCause): string {
   return andSaid(how, wordsOf(cause));
 }
 
-/** The kernel may have killed only a child. Then the main process ends with a status of its own. */
+/** The kernel may have killed only a child process, in which case the main process exits with its own status. */
 function outOfMemoryText(cause: CrashCause, count: number): string {
   const text = `out of memory${count < 2 ? '' : ` ${often(count)}`}${cause.step === undefined ? '' : ` in ${cause.step}`}`;
   if (cause.status === undefined || cause.status === killedStatus) return text;
   return `${text}, then ${exitedText(cause)}`;
 }
 
-/** `registry.example.com: no such host` of `Get "https://registry.example.com/v2/": dial tcp: lookup …: no such host`. */
+/**
+ * Shortens `Get "https://registry.example.com/v2/": dial tcp: lookup …: no such host` to `registry.example.com: no such
+ * host`.
+ */
 function registryText(said: string): string {
   const [, host, chain] = /^(?:Get|Head) "?https?:\/\/([^/"\s]+)[^"\s]*?"?: (.+)$/.exec(said) ?? [];
   return host === undefined || chain === undefined ? said : `${host}: ${chain.split(': ').at(-1)}`;
@@ -65,11 +68,11 @@ interface Crashed {
   readonly crashReason?: string | undefined;
 }
 
-/** Why a record says that it crashed last. An older cell wrote only a sentence. */
+/** Describes a record's last crash. Older cells store only a plain-text reason. */
 export const lastCrashText = ({ crashCause, crashReason = 'unknown reason' }: Crashed): string =>
   crashCause === undefined ? crashReason : crashText(crashCause);
 
-/** Nothing beside the reason of a task shows its image, so a reason about the image names it. */
+/** Adds the image name to image-related failures, because it is not shown next to a task's failure reason. */
 export function taskFailureText({ crashCause, failureReason: crashReason, image }: Task): string {
   const text = lastCrashText({ crashCause, crashReason });
   const [name = image] = image.split('@');

@@ -1,4 +1,7 @@
-/** Variables and commands often hold passwords. So only those who may change them see their values. */
+/**
+ * Environment variables and commands often contain passwords, so their values are hidden from users who cannot change
+ * them.
+ */
 
 import type { Check } from '../../model/check.ts';
 import type { ContainerOptions } from '../../model/container-options.ts';
@@ -10,18 +13,18 @@ import type { EnvVar } from '../../model/workload.ts';
 import { loginShells } from '../cells/console-shapes.ts';
 import type { Difference } from '../status/plan-shapes.ts';
 
-/** What an LRP, a task or a definition has besides, when a viewer gets it. */
+/** Extra fields on an LRP, task or definition that is returned to a viewer. */
 export interface HiddenValues {
   readonly env: readonly EnvVar[];
   /** Each `value` is empty because it is hidden. */
   readonly envHidden?: boolean | undefined;
-  /** For each variable of a definition: the oldest kept definition in which it has the same value. */
+  /** For each variable, the oldest retained definition in which it has the same value. */
   readonly envSince?: readonly number[] | undefined;
 }
 
 type Parts = Record<string, unknown>;
 
-/** The names stay. So does the `type` of a volume, by which lists describe it. */
+/** Hides option values but keeps their names. `kept` exempts one option, such as the volume `type` shown in lists. */
 const withoutOptions = (driver: { readonly options?: object | undefined }, kept?: string): object => ({
   ...driver,
   options: Object.fromEntries(
@@ -29,7 +32,7 @@ const withoutOptions = (driver: { readonly options?: object | undefined }, kept?
   ),
 });
 
-/** Also a change of an LRP, in which each field may be missing or `null`. */
+/** Also matches an LRP update, in which any field may be missing or `null`. */
 interface Commands extends WithSteps {
   readonly action?: { readonly args?: readonly string[] | undefined } | null | undefined;
   readonly entrypoint?: readonly string[] | null | undefined;
@@ -38,14 +41,14 @@ interface Commands extends WithSteps {
   readonly healthcheck?: { readonly test?: readonly string[] | undefined } | null | undefined;
 }
 
-/** The fields with commands and checks, as a viewer gets them. */
+/** Returns the command and health check fields, redacted for a viewer. */
 function shownCommands(work: Commands, maskOf?: (text: string) => string): Commands {
   const { action, entrypoint, checks, readinessChecks, healthcheck, setup, main } = work;
   const shownCheck = (check: Check): Check => {
     if (check.kind === 'command') return { ...check, args: shownCommand(check.args, maskOf) };
     return check.kind === 'http' ? { ...check, path: shownPath(check.path, maskOf) } : check;
   };
-  // After an entrypoint, the first word of the command is no program.
+  // With an entrypoint, the command's first word is an argument instead of the program.
   const line = shownCommand([...(entrypoint ?? []), ...(action?.args ?? [])], maskOf);
   const [kind, ...test] = healthcheck?.test ?? [];
   return {
@@ -59,7 +62,7 @@ function shownCommands(work: Commands, maskOf?: (text: string) => string): Comma
   };
 }
 
-/** The words and paths of which a viewer does not get all. */
+/** The arguments and paths that are partly or fully hidden from viewers. */
 export function hiddenWords(work: Commands): string[] {
   const words: string[] = [];
   shownCommands(work, (word) => {
@@ -69,7 +72,7 @@ export function hiddenWords(work: Commands): string[] {
   return words;
 }
 
-/** An LRP, a definition or a task. The options of a log driver may hold the token of a log service. */
+/** Redacts an LRP, definition or task. Log driver options may contain a token for the logging service. */
 function workWithoutValues(work: Parts, env: readonly EnvVar[]): Parts {
   const url = work['completionCallbackUrl'];
   const logging = work['logging'] as ContainerOptions['logging'];
@@ -83,7 +86,7 @@ function workWithoutValues(work: Parts, env: readonly EnvVar[]): Parts {
   };
 }
 
-/** A route may log in to its instances with a header, and to its login service with a query. */
+/** A route may send credentials to its instances in a header, and to its authentication service in a query string. */
 export function routeWithoutValues<T extends Parts>(route: T): T {
   const headers = route['requestHeaders'] as readonly EnvVar[] | undefined;
   const login = route['forwardAuth'] as ForwardAuth | undefined;
@@ -95,14 +98,16 @@ export function routeWithoutValues<T extends Parts>(route: T): T {
   };
 }
 
-/** The audit has the command of a console after a colon, and that of `skep exec` as JSON. Both may be cut. */
+/**
+ * Audit events record a console's command after a colon, and a `skep exec` command as JSON. Either may be truncated.
+ */
 export function withoutExecArguments(type: unknown, message: string): string {
   if (type === 'console.opened')
     return message.replace(/(?<=: ).*/s, (line) =>
       loginShells.includes(line) ? line : shownLine(line.split(' ')),
     );
   const start = type === 'console.entered' ? message.indexOf('[') : -1;
-  // The path of a copy may have a bracket too, but only after its quotation mark.
+  // A copied path may contain a bracket too, but only after its opening quote.
   if (start < 0 || message.slice(0, start).includes('"')) return message;
   const words = (message.match(/"(?:[^"\\]|\\.)*"?/g) ?? []).map((word) => word.replace(/^"|"$/g, ''));
   return `${message.slice(0, start)}${JSON.stringify(shownCommand(words))} in the container`;
@@ -114,13 +119,13 @@ const isLeafStep = ({ kind, path, env, from }: Parts): boolean =>
     : (kind === 'download' || kind === 'upload') && from !== undefined;
 
 /**
- * Hides what can hold a password wherever it is in an answer, so that no route can forget it. It copies only what it
+ * Redacts possible passwords anywhere in a response, so that no route can forget to. Copies only the objects that it
  * changes.
  */
 export function withoutValues(answer: unknown): unknown {
   if (typeof answer !== 'object' || answer === null) return answer;
   const parts = answer as Parts;
-  // A change of a task may have steps, and no variables.
+  // A task override may have steps but no `env`.
   if (isLeafStep(parts)) return shownSteps(answer as Step);
   const { env } = parts;
   if (Array.isArray(env)) return workWithoutValues(parts, env);
@@ -136,7 +141,7 @@ export function withoutValues(answer: unknown): unknown {
   // The options of a volume's driver may hold the password of a file server.
   const driver = parts['driver'] as { options?: object } | undefined;
   if (typeof driver?.options === 'object') return { ...parts, driver: withoutOptions(driver, 'type') };
-  // The commands around a backup may name a password.
+  // Pre- and post-backup commands may contain a password.
   if ('pauseLimitMs' in parts && 'target' in parts)
     return {
       ...parts,
@@ -153,7 +158,7 @@ export function withoutValues(answer: unknown): unknown {
   return copy ?? answer;
 }
 
-/** Lets a viewer see which variable or word an update changed. `history` has the newest first. */
+/** Lets a viewer see which variable or argument an update changed. `history` is ordered newest first. */
 export function withEnvSince<T extends Definition>(history: readonly T[]): (T & { envSince: number[] })[] {
   const versionsOf = (name: string) =>
     history.flatMap(({ sidecars = [], number }) =>
@@ -183,7 +188,7 @@ function sinceIn(history: readonly (WithValues & { readonly number: number })[])
   });
 }
 
-/** The variables as people read them: a hidden value does not look like an empty one. */
+/** Formats variables for display, so that a hidden value does not look empty. */
 export function shownEnv({ env, envHidden, envSince }: HiddenValues): readonly EnvVar[] {
   if (envHidden !== true) return env;
   return env.map(({ name }, place) => ({
@@ -196,7 +201,7 @@ export function hiddenDifference(difference: Difference): Difference {
   const { field, before, after } = difference;
   const [, ofSidecar] = /^sidecar \S+ (.*)/s.exec(field) ?? [];
   if (ofSidecar !== undefined) return { ...hiddenDifference({ ...difference, field: ofSidecar }), field };
-  // The options follow the name of the driver. A long text may begin among them.
+  // Options follow the driver name, but truncated text may start in the middle of them.
   const driverOf = (text: string | undefined) => text?.replace(/(^…| ).*/s, ` ${hidden}`).trim();
   if (field === 'log driver') return { field, before: driverOf(before), after: driverOf(after) };
   return /^(env .*|entrypoint|command|set-up|steps|.*checks?)$/s.test(field)

@@ -1,6 +1,6 @@
 /**
- * What a cell is doing with an instance now, as data and as a sentence. The cell says so when a server asks for `skep
- * why`. The texts may come from a workload, so escape them before you show them.
+ * A cell's current activity for an instance, as data and as text. Servers request it for `skep why`. The text may come
+ * from a workload, so escape it before display.
  */
 import { z } from 'zod';
 import { times } from '../../base/core/words.ts';
@@ -14,33 +14,33 @@ export const activityChecksMax = 8;
 
 export const instanceActivitySchema = z.object({
   cellId: z.string().max(256),
-  /** When the cell said this. All times here are by the clock of the cell, in ms. */
+  /** Time of the report. All times here are in ms by the host's clock. */
   at: z.number(),
   phase: z.enum([
-    /** Nothing has begun. `reason`: what it waits for. */
+    /** Not started yet. `reason` describes what it is waiting for. */
     'waiting',
-    /** The cell checks whether its host has the image. */
+    /** The host is checking whether it has the image. */
     'looking',
     'pulling',
-    /** The cell creates other containers first. */
+    /** The host is creating other containers first. */
     'queued',
     'creating',
     'starting',
-    /** It runs, but has not passed `checks` yet. */
+    /** Running, but has not passed `checks` yet. */
     'checking',
-    /** `checks`: the readiness checks that fail. */
+    /** `checks` lists any failing readiness checks. */
     'running',
     'stopping',
     'crashed',
   ]),
-  /** The sidecar that the phase is about. Absent: the main container. */
+  /** The sidecar that the phase applies to. Omitted for the main container. */
   sidecar: textSchema.optional(),
   /** When this phase began. */
   since: z.number().optional(),
-  /** Why it waits, stops or crashed. */
+  /** Why it is waiting or stopping, or why it crashed. */
   reason: textSchema.optional(),
   image: textSchema.optional(),
-  /** How far the pull is, if the engine says so. */
+  /** Pull progress, if the engine reports it. */
   progress: textSchema.optional(),
   checks: z
     .array(
@@ -48,7 +48,7 @@ export const instanceActivitySchema = z.object({
         /** As in `skep run --check`. */
         check: textSchema,
         purpose: z.enum(['liveness', 'readiness']),
-        /** How often it has failed, if it never passed. */
+        /** Number of failures, if the check has never passed. */
         failures: z.number().int().optional(),
         /** Whether the check has failed for so long that Docker would mark the container unhealthy. */
         isUnhealthy: z.boolean().optional(),
@@ -58,37 +58,34 @@ export const instanceActivitySchema = z.object({
     )
     .max(activityChecksMax)
     .optional(),
-  /**
-   * When the next thing happens by itself: the start counts as a crash, the container is killed, or the cell restarts
-   * it.
-   */
+  /** Time of the next automatic action: the start times out, the container is killed, or the host restarts it. */
   nextAt: z.number().optional(),
-  /** Steps that failed one after the other, and when the next try is. */
+  /** Consecutive step failures, and the time of the next retry. */
   trouble: z.object({ reason: textSchema, times: z.number().int(), againAt: z.number() }).optional(),
-  /** Why the container engine does not answer. Absent while it does. */
+  /** Why the container engine is not responding. Omitted while it is healthy. */
   engineAway: textSchema.optional(),
-  /** Whether the cell has the log of the crash before. Older cells do not say. */
+  /** Whether the host has the log of the previous crash. Omitted by older hosts. */
   hasPrevious: z.boolean().optional(),
 });
 export type InstanceActivity = Readonly<z.infer<typeof instanceActivitySchema>>;
 
-/** The answer of a cell, or a sentence that says why there is none. */
+/** A cell's response, or the reason why there is none. */
 export interface ActivityAnswer {
   readonly doing?: InstanceActivity | undefined;
   readonly silence?: string | undefined;
 }
 
-/** Whether there is more to say than "it runs". */
+/** Whether there is anything to report beyond "running". */
 export function isNoteworthy({ phase, checks = [], trouble, engineAway }: InstanceActivity): boolean {
   return phase !== 'running' || checks.length > 0 || trouble !== undefined || engineAway !== undefined;
 }
 
-/** Clocks that differ by less are taken for equal: otherwise each answer would tell other times. */
+/** Clock skew is rounded to this step, so that displayed times do not vary between responses. */
 const skewStepMs = 5_000;
 
 /**
- * `the host has been pulling image nginx since … (3 of 7 layers, 45 of 210 MB)`.
- * @param now by the clock of the server, which counts in the text
+ * Returns text such as `the host has been pulling image nginx since … (3 of 7 layers, 45 of 210 MB)`.
+ * @param now the server's time. Times in the text are converted to its clock
  */
 export function activityText(told: InstanceActivity, now: Millis): string {
   const doing = byClockOf(now, told);

@@ -1,10 +1,10 @@
-/** Options, rights and devices in words: what a container asks for, and what a cell offers. */
+/** Describes the options, privileges and devices that a container requests and a cell offers. */
 import type { Healthcheck } from '../../model/check.ts';
 import type { ContainerOptions } from '../../model/container-options.ts';
 import { type AsksDevices, gpu } from '../../model/devices.ts';
 import type { CellView } from './row-shapes.ts';
 
-/** `text` is undefined when the option is not set. Then `usual` holds. */
+/** `text` is undefined if the option is unset, in which case the default `usual` applies. */
 type Fact = readonly [name: string, text: string | undefined, usual: string];
 
 type Work = ContainerOptions & AsksDevices & { readonly memoryMb: number };
@@ -84,7 +84,7 @@ function dockerFacts({ dockerDefaults: own, memoryMb }: Work): Fact[] {
 const logOptionText = ([name, value]: readonly [string, string]): string =>
   `${name}=${/token|password|secret/i.test(name) ? '(hidden)' : value}`;
 
-/** Only what the definition says. The rest comes from the image. */
+/** Describes only what the definition sets. The rest comes from the image. */
 export function healthcheckText({ test, retries, ...times }: Healthcheck): string {
   const spans = [
     ['interval', times.intervalMs],
@@ -112,7 +112,7 @@ const flag = (name: string, isOn = false): Fact => [name, isOn ? 'yes' : undefin
 
 const usersMax = 8;
 
-/** The devices of a cell, and the rights that it allows. */
+/** A cell's devices and the privileges that it allows. */
 export function offerFacts({
   presence: { devices = [], allowed, swarm },
   usedDevices = [],

@@ -49,7 +49,7 @@ const recordsOf = (slots: Slots, index = 0): IndexRecords =>
     Object.entries(slots).map(([slot, change]) => [slot, buildActual({ index, ...change })]),
   );
 
-/** An LRP that wants as many instances as it is given indexes. */
+/** Returns the health of an LRP with one desired instance per entry in `indexes`. */
 function lrp(indexes: readonly Slots[], at = now, memoryPercent: number | null = null) {
   const all = indexes.map(recordsOf);
   const found = all.map((records) => instanceProblemOf(records));
@@ -171,7 +171,7 @@ describe('an LRP', () => {
     ],
   ])('%s', (_what, row, expected) => expect(row).toBe(expected));
 
-  test('rests on purpose', () => {
+  test('is idle while stopped, stopping or being removed', () => {
     const rest = { wanted: 0, serving: 0, worst: undefined };
     const why = (records: number, removedAt?: number) =>
       lrpHealth(
@@ -192,7 +192,7 @@ function rowOf(records: IndexRecords, slot: keyof IndexRecords) {
   return instanceHealth(record, records, undefined, facts);
 }
 
-test('the next try is a moment of its own, and who shows it adds the time', () => {
+test('returns the retry time separately, and timedWhy formats it', () => {
   const records = recordsOf({ ordinary: { ...crashed, crashCount: 7, crashCause: exit3 } });
   expect(rowOf(records, 'ordinary')).toMatchObject({ health: 'bad', retryAt: builtAt + 8 * 60_000 });
   const values = { why: 'exit 3', retryAt: builtAt + 8 * 60_000 };
@@ -226,7 +226,7 @@ test.each<readonly [slot: keyof IndexRecords, slots: Slots, expected: string]>([
     { ordinary: { ...running, retire: { reason: 'scaled to 2', since: now, overdueAt: now } } },
     'warn stuck stopping on host-a',
   ],
-])('the row of the %s record of an index', (slot, slots, expected) => {
+])("reports the health of an index's %s record", (slot, slots, expected) => {
   const records = recordsOf(slots);
   const { health, why } = rowOf(records, slot);
   expect(`${health} ${why}`).toBe(expected);

@@ -1,6 +1,6 @@
 /**
- * How an instance, an LRP or a task is, and why, for one row of a list. Nothing in `why` counts time. Lists have
- * moments in columns of their own, and whoever shows them adds the time.
+ * Computes the health and reason for an instance, LRP or task row. `why` contains no relative times: timestamps are
+ * separate columns, which the client formats.
  */
 
 import { pullingWords, roughSpan } from '../../base/core/words.ts';
@@ -29,15 +29,15 @@ import { endedSidecarsText } from './sidecar-text.ts';
 
 export interface RowHealth {
   readonly health: Severity;
-  /** Begins with the cause. '' when there is nothing to say. */
+  /** Starts with the cause. Empty if there is nothing to report. */
   readonly why: string;
-  /** When the next try is. Null: nothing is to be tried. */
+  /** The time of the next retry, or null if none is scheduled. */
   readonly retryAt: Millis | null;
 }
 
 /**
- * `why` with its times: `exit 3: no such file; retry in 9m`, `no response for 2m; ran search`.
- * @param values of the row
+ * Adds relative times to `why`: `exit 3: no such file; retry in 9m`, `no response for 2m; ran search`.
+ * @param values the row's columns
  */
 export function timedWhy(values: Readonly<Record<string, Scalar>>, now: Millis): string {
   const { why, retryAt, since, state } = values;
@@ -48,15 +48,15 @@ export function timedWhy(values: Readonly<Record<string, Scalar>>, now: Millis):
   return `${text}; ${retryAt <= now ? 'retrying now' : `retry in ${roughSpan(retryAt - now)}`}`;
 }
 
-/** What the records of the row do not say. */
+/** Context that is not in the row's records. */
 export interface RowFacts {
   readonly now: Millis;
   readonly lostWith: LostWith;
-  /** How far the cell is with this image. Undefined: it does not pull it. */
+  /** The cell's pull progress for the image, or undefined if it is not pulling it. */
   pullOn(cellId: CellId | undefined, image: string): string | undefined;
   /** The steps that run in an instance or in the attempt of a task. */
   stepOn(cellId: CellId | undefined, instanceGuid: string | undefined): string | undefined;
-  /** Memory in use, in percent of the limit. Null: there is no limit, or nobody knows. */
+  /** Memory usage as a percentage of the limit. Null if unlimited or unknown. */
   memoryOf(lrp: ActualLrp): number | null;
 }
 
@@ -77,15 +77,15 @@ const severities: Readonly<Record<InstanceProblem, Severity>> = {
 const fine: RowHealth = { health: 'ok', why: '', retryAt: null };
 const completed: RowHealth = { health: 'idle', why: 'completed', retryAt: null };
 
-/** Of the memory limit. */
+/** A percentage of the memory limit. */
 export const memoryWarnPercent = 90;
 
 const isFull = (percent: number | null | undefined): percent is number =>
   typeof percent === 'number' && percent >= memoryWarnPercent;
 
 /**
- * For the row of one record.
- * @param records all records of its index
+ * Returns the health of one instance record.
+ * @param records all records with the same index
  */
 export function instanceHealth(
   lrp: ActualLrp,
@@ -117,15 +117,15 @@ export function instanceHealth(
   return { health, why, retryAt: retryOf(lrp) };
 }
 
-/** No cell has refused it. In a restart, it may only wait until the old instance has stopped. */
+/** Placement has not failed. During a restart, the instance may just be waiting for its predecessor to stop. */
 export const waitsToStart = 'waiting to start';
 
 const notRepeated = 'not retried automatically';
 
-/** Nothing else can be done, because it runs nowhere else. */
+/** For an instance that cannot run on any other host. */
 const awayText = (cellId: CellId | undefined): string => `its host ${cellId} is down`;
 
-/** Nothing is wrong, but it may need nearly all memory that it may have. */
+/** The health of an otherwise healthy row, with a warning if it is near its memory limit. */
 const full = (percent: number | null | undefined, who: string): RowHealth =>
   isFull(percent)
     ? { health: 'warn', why: `${who}at ${Math.round(percent)}% of its memory limit`, retryAt: null }
@@ -193,17 +193,17 @@ function problemText(
   }
 }
 
-/** An LRP, as far as its row shows it. */
+/** The LRP state needed for its row. */
 export interface LrpSituation {
   readonly desired: DesiredLrp;
   readonly wanted: number;
-  /** How many indexes do their work. */
+  /** The number of serving indexes. */
   readonly serving: number;
-  /** How many of them have completed it. */
+  /** The number of indexes that have completed. */
   readonly completed?: number;
-  /** How many records there are. */
+  /** The number of instance records. */
   readonly records: number;
-  /** The index that needs somebody most. `count`: how many have the same trouble. */
+  /** The index with the most severe problem. `count` is how many have the same problem. */
   readonly worst:
     | {
         readonly trouble: InstanceProblem;
@@ -212,17 +212,17 @@ export interface LrpSituation {
         readonly records: IndexRecords;
       }
     | undefined;
-  /** How near the fullest instance is to its memory limit. */
+  /** The highest memory usage of any instance, as a percentage of its limit. */
   readonly memoryPercent?: number | null | undefined;
 }
 
-/** The reason is that of the worst instance. It is named when it is the only one. */
+/** Reports the worst instance's reason, with its index if it is the only one affected. */
 export function lrpHealth(lrp: LrpSituation, facts: RowFacts): RowHealth {
   const { desired, wanted, serving, worst, memoryPercent } = lrp;
   if (wanted === 0) return { health: 'idle', why: restText(lrp), retryAt: null };
   if (lrp.completed === wanted) return completed;
   const since = worst?.records.ordinary?.since ?? desired.updatedAt;
-  // Without a record, the brain has not looked yet.
+  // A missing record means that the brain has not processed the LRP yet.
   const problem = worst?.trouble ?? (serving < wanted ? 'starting' : undefined);
   if (problem === undefined || isPast(problem, since, facts.now))
     return full(memoryPercent, wanted === 1 ? '' : 'one ');

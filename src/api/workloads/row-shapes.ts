@@ -1,4 +1,4 @@
-/** The rows of the lists that the API answers. */
+/** Row schemas for the API's list responses. */
 import { z } from 'zod';
 import { actualLrpSchema } from '../../model/actual-lrp.ts';
 import { cellPresenceSchema, resourcesSchema } from '../../model/cell.ts';
@@ -8,13 +8,13 @@ import { taskSchema } from '../../model/task.ts';
 import { containerMetricsSchema, hostMetricsSchema } from '../cells/usage-shapes.ts';
 import { rolloutViewSchema } from '../updates/rollout-routes.ts';
 
-/** How far its cell is with its image, for people. Absent: the cell does not pull it. */
+/** Human-readable image pull progress. Omitted unless the host is pulling the image. */
 const pulling = z.string().optional();
 
-/** The steps that run, for people. An instance has it until it is ready. */
+/** A description of the running steps. Set on an instance until it is ready. */
 const step = z.string().optional();
 
-/** An LRP with the counts that `skep ps` shows. */
+/** A service with the counts that `skep ps` shows. */
 export const lrpViewSchema = z.object({
   desired: desiredLrpSchema,
   counts: z.object({
@@ -25,20 +25,20 @@ export const lrpViewSchema = z.object({
     crashed: z.number().int(),
     /** Running instances that crashed at least twice, the last time a few minutes ago. Absent in watches. */
     crashing: z.number().int().optional(),
-    /** Instances that have ended well. Absent: none. */
+    /** Instances that exited successfully. Omitted if there are none. */
     completed: z.number().int().optional(),
     suspect: z.number().int(),
-    /** Instances that still run on a cell that is being drained. */
+    /** Instances still running on a draining host. */
     evacuating: z.number().int(),
     stopping: z.number().int(),
   }),
-  /** The restart or the update that is in progress, or that ended in the last minutes. Absent: there is none. */
+  /** Any restart or update that is in progress or ended in the last few minutes. */
   rollout: rolloutViewSchema.optional(),
-  /** An instance, or the task before an update, that waits for its image. Absent: none waits. */
+  /** An instance or pre-update task that is waiting for its image, if any. */
   pull: z.object({ name: z.string(), cellId: z.string(), progress: z.string() }).optional(),
   /** The steps that run in one of its starting instances. */
   step,
-  /** What its instances use now, all together. Absent: nobody knows. */
+  /** Current total usage of its instances, if known. */
   usage: containerMetricsSchema.optional(),
 });
 export type LrpView = z.infer<typeof lrpViewSchema>;
@@ -46,16 +46,16 @@ export type LrpView = z.infer<typeof lrpViewSchema>;
 export const cellViewSchema = z.object({
   presence: cellPresenceSchema.omit({ runs: true, lastStarts: true }),
   used: resourcesSchema,
-  /** How many of its GPUs (`gpu`) and named devices are reserved, and by whom. Absent: none. */
+  /** Reserved GPUs (`gpu`) and named devices, with their users. Omitted if there are none. */
   usedDevices: z.array(z.object({ name: z.string(), count: z.number().int(), by: z.string() })).optional(),
-  /** All instances on the cell, with those in `evacuating`. */
+  /** All instances on the host, including `evacuating` ones. */
   instances: z.number().int(),
-  /** Instances that run until their replacement runs, because the cell is being drained. */
+  /** Instances on a draining host that keep running until their replacement is running. */
   evacuating: z.number().int(),
   tasks: z.number().int(),
-  /** What operators set for the cell. */
+  /** Operator settings for the host. */
   spec: cellSpecSchema.optional(),
-  /** What the whole host uses now. Absent: nobody knows. */
+  /** Current usage of the whole host, if known. */
   usage: hostMetricsSchema.optional(),
 });
 export type CellView = z.infer<typeof cellViewSchema>;
@@ -63,7 +63,7 @@ export type CellView = z.infer<typeof cellViewSchema>;
 export const instanceViewSchema = actualLrpSchema.extend({
   pulling,
   step,
-  /** What its container uses now. Absent: nobody knows. */
+  /** Current usage of its container, if known. */
   usage: containerMetricsSchema.optional(),
 });
 export type InstanceView = z.infer<typeof instanceViewSchema>;

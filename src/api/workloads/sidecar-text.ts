@@ -1,4 +1,4 @@
-/** Sidecars in words. */
+/** Formats sidecar descriptions and errors. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
@@ -31,7 +31,7 @@ export const likeSidecar = (name: string, owner = 'its service'): SkepError =>
     hint: `run the command inside the sidecar with 'skep exec ${name}', or create a schedule with --in ${name}`,
   });
 
-/** '' while all sidecars of the instance run, except those that must end. */
+/** Lists the instance's exited sidecars, other than those required to exit. Empty if there are none. */
 export function endedSidecarsText({
   endedSidecars = [],
 }: {
@@ -42,7 +42,9 @@ export function endedSidecarsText({
   return `${endedSidecars.length === 1 ? `sidecar ${names} has` : `sidecars ${names} have`} exited with status 0`;
 }
 
-/** The numbers of a service, for one of its sidecars. `ended`: in how many instances it has exited with status 0. */
+/**
+ * Derives a sidecar's counts from its service's. `ended` is the number of instances in which it exited with status 0.
+ */
 export const sidecarCounts = (
   { wanted, ready, completed }: Readonly<Record<'wanted' | 'ready' | 'completed', number>>,
   ended: number,

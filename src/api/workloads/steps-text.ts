@@ -1,4 +1,6 @@
-/** A tree of steps in one line, for plans, diffs and details. Each field shows, so that each change is found. */
+/**
+ * Formats a step tree as one line for plans, diffs and details. Includes every field, so that every change is detected.
+ */
 import { shellWord } from '../../base/core/text.ts';
 import { goDuration } from '../../base/core/words.ts';
 import { hidden } from '../../model/shown-command.ts';
@@ -31,7 +33,9 @@ function innerText(step: Step): string {
 
 export const stepsText = (tree: Step): string => stepsOf(tree).map(innerText).join(', then ');
 
-/** A plan lands in the log of a CI job. The path of a URL stays, because it names the version. */
+/**
+ * Hides a URL's credentials and query, because plans end up in CI logs. Keeps the path, which identifies the version.
+ */
 const withoutLogin = (url: string): string =>
   url.replace(/(?<=\/\/)[^/?#]*@/, `${hidden}@`).replace(/\?.+/s, `?${hidden}`);
 
@@ -41,11 +45,11 @@ const withoutLogins = (tree: Step): Step =>
     return step.kind === 'upload' ? { ...step, to: withoutLogin(step.to) } : step;
   });
 
-/** What a plan says of two trees that differ. It leaves out the equal steps at both ends. */
+/** Describes two differing step trees for a plan, omitting their common leading and trailing steps. */
 export function changedStepsText(before: Step | undefined, after: Step | undefined): [string, string] {
   const [old, fresh] = [[...stepsOf(before)], [...stepsOf(after)]];
   const textAt = (steps: readonly Step[], at: number) => steps.slice(at).slice(0, 1).map(innerText).join();
-  // One step stays on each side, so an added step has a neighbour that shows its place.
+  // Keep one step on each side, so that an added step has a neighbour that shows its position.
   for (const at of [0, -1])
     while (Math.min(old.length, fresh.length) > 1 && textAt(old, at) === textAt(fresh, at))
       for (const steps of [old, fresh]) steps.splice(at, 1);

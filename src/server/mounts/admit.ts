@@ -1,4 +1,4 @@
-/** Checks the mounts of an LRP or a task, and the volumes that somebody asks for. All of it is pure. */
+/** Pure validation of LRP and task mounts, and of volume requests. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
@@ -14,17 +14,16 @@ import type { Unique } from '../write.ts';
 import type { Workload } from './fencing.ts';
 import { whyUnfenceable } from './fencing.ts';
 
-/** The name of a cell, with a dot before it, must still fit behind the name. */
+/** Leaves space to append a dot and a cell name. */
 const eachNameMax = 126;
 
 const refusal = (message: string, hint: string): SkepError =>
   new SkepError('InvalidRequest', message, { field: 'mounts', hint });
 
 /**
- * Throws when a container could not get a mount. An empty list becomes none. With `everyCell`, each cell gets a volume of
- * its own unless the volume has a driver.
- *
- * @param made volumes that the same transaction creates
+ * Throws if a container could not get one of its mounts, and drops an empty mount list. With `everyCell`, each cell
+ * gets its own volume unless the volume has a driver.
+ * @param made volumes created in the same transaction
  */
 export function admitMounts<T extends Mounting>(
   state: ClusterState,
@@ -80,8 +79,8 @@ const notForEach = (id: VolumeId, why: string): SkepError =>
   );
 
 /**
- * Names the storage behind a driver, so that two volumes with the same files get the same text. Undefined: only the
- * name of the volume decides that.
+ * Identifies the storage behind a driver, so that volumes with the same files get the same string. Returns undefined if
+ * only the volume name identifies the storage.
  */
 function deviceOf({ driver }: Volume): string | undefined {
   if (driver === undefined) return undefined;
@@ -99,8 +98,8 @@ function deviceOf({ driver }: Volume): string | undefined {
 }
 
 /**
- * The storage that the work writes to, for `write`. Two servers must not give it to two applications at the same
- * moment.
+ * Uniqueness guards for `write`, covering the storage that the workload writes to. They stop two servers from
+ * concurrently giving it to different applications.
  */
 export const storageUniques = (state: ClusterState, work: Mounting): Unique[] =>
   volumeMounts(work).flatMap(({ volume: name, readOnly }) => {
@@ -144,8 +143,8 @@ export function admitTaskMounts<T extends Omit<Workload, 'guid'>>(state: Cluster
 }
 
 /**
- * Throws when an LRP with a volume for each instance switches to or from every cell. Such a volume is named after its
- * index or its cell, so all would start empty.
+ * Throws if an LRP with per-instance volumes switches to or from `everyCell`. Those volumes are named after the index
+ * or the cell, so they would all start empty.
  */
 export function refuseSwitch(before: DesiredLrp, next: DesiredLrp): void {
   if (before.everyCell === next.everyCell) return;
@@ -159,10 +158,9 @@ export function refuseSwitch(before: DesiredLrp, next: DesiredLrp): void {
 }
 
 /**
- * The record that a volume is to have: the same object when it exists as it is wished. Throws when it exists in another
- * way. A volume without a driver needs no record in advance: the brain makes it with the first claim.
- *
- * @param draw gives a random name each time
+ * Returns the record for the requested volume, reusing `existing` if it matches. Throws if it exists with different
+ * settings. A volume without a driver needs no record in advance: the brain creates one on the first claim.
+ * @param draw returns a new random name on each call
  */
 export function ensureVolume(
   existing: Volume | undefined,
@@ -195,7 +193,7 @@ export function ensureVolume(
   });
 }
 
-/** The record of a volume that is to start empty, whatever data of its name is known. */
+/** Marks a volume to start empty, even if data exists under its name. */
 export function startingEmpty(volume: Volume): Volume {
   if (volume.startsEmpty === true) return volume;
   if (volume.isNew === true) return { ...volume, startsEmpty: true };

@@ -1,4 +1,4 @@
-/** data-guards.test.ts tries the guards through the API. */
+/** data-guards.test.ts tests the guards through the API. */
 import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildState } from '../../../test/kit/builders.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
@@ -11,7 +11,7 @@ test.each([
   ['runs', { cells, actual }, 'stop files, copy the directory to'],
   ['is stopped', { cells }, 'copy the directory to'],
   ['has lost its host', { actual }, 'stop files, put your own copy of the directory on'],
-])('the advice for a host directory fits an LRP that %s', (_, records, steps) => {
+])('tailors the host directory advice to an LRP that %s', (_, records, steps) => {
   expect(directoryAdvice(buildState(records), 'files' as ProcessGuid, 'a' as CellId)).toBe(
     `${steps} another host, and add a constraint for that host`,
   );

@@ -1,4 +1,4 @@
-/** The cells on which an LRP has its data, and the mounted data that a change would take from it. */
+/** Finds the cells that hold an LRP's data, and the mounted data that a change would leave behind. */
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { cellLabels } from '../../model/cell-labels.ts';
@@ -33,7 +33,10 @@ export interface InstancePlace extends DataPlace {
 const constraintsOf = ({ placement }: Placed) =>
   (placement.constraints ?? []).flatMap((text) => parseConstraint(text) ?? []);
 
-/** The present cells that allow its host directories and meet its constraints. A cordoned one may hold the data too. */
+/**
+ * Online cells that allow the workload's host directories and meet its constraints. Includes cordoned cells, which may
+ * hold the data too.
+ */
 export function possibleCells(state: ClusterState, work: Placed): string[] {
   const constraints = constraintsOf(work);
   const paths = hostDirectoriesOf(state, work);
@@ -45,18 +48,18 @@ export function possibleCells(state: ClusterState, work: Placed): string[] {
   });
 }
 
-/** The cell that a constraint names, or the home of a volume. It may be away. */
+/** The home of one of the workload's volumes, or the cell named by a constraint. The cell may be offline. */
 function namedCell(state: ClusterState, work: Placed, index: number): string | undefined {
   const byName = constraintsOf(work).find(
     ({ attribute, isEqual }) => isEqual && ['node.id', 'node.hostname'].includes(attribute),
   );
   const [home] = volumesOf(work, { index }).flatMap((use) => volumeOf(state, use)?.home ?? []);
-  // A constraint ignores capitals.
+  // Constraints are case-insensitive.
   const present = [...state.cells.keys()].find((id) => id.toLowerCase() === byName?.value.toLowerCase());
   return home ?? present ?? byName?.value;
 }
 
-/** The one cell on which it can run. Undefined: the auction has a choice. */
+/** Returns the only cell that can run the workload, or undefined if there is not exactly one. */
 export function onlyCell(state: ClusterState, work: Placed, index = 0): string | undefined {
   const possible = possibleCells(state, work);
   return namedCell(state, work, index) ?? (possible.length === 1 ? possible[0] : undefined);
@@ -71,7 +74,10 @@ function withMounts(user: DataUser, replace: (mount: Mount) => Mount[]): DataUse
   return { ...change(user), sidecars: user.sidecars?.map(change) };
 }
 
-/** What it writes to its own cell, where Skep never moves it. A volume with `o=bind` counts as a host directory. */
+/**
+ * The locations that the workload writes to on its own cell, which Skep never moves. A volume with `o=bind` is treated
+ * as a host directory.
+ */
 export function localPlaces(state: ClusterState, user: DataUser, location?: DataLocation): DataPlace[] {
   const onHost = withMounts(user, (mount) =>
     hostDirectoriesOf(state, { domain: user.domain, mounts: [mount] }).map((directory) => ({
@@ -83,17 +89,17 @@ export function localPlaces(state: ClusterState, user: DataUser, location?: Data
   return dataPlaces(onHost, location).filter(({ isWritten }) => isWritten);
 }
 
-/** Where it runs or ran last. */
+/** The cell where the instance runs or last ran. */
 export const lastCellOf = (record: ActualLrp): string | undefined =>
   record.cellId ?? record.home ?? record.completed?.cellId;
 
-/** An old instance comes before its replacement, because it has the data. */
+/** Prefers an old instance to its replacement, because the old one has the data. */
 const recordsOf = ({ actual }: ClusterState, guid: ProcessGuid): ActualLrp[] =>
   [...(actual.get(guid)?.values() ?? [])].flatMap(
     ({ ordinary, suspect, evacuating }) => (suspect ?? evacuating ?? ordinary)?.value ?? [],
   );
 
-/** The places of all its instances that are tied to a cell. A stopped LRP has those of its first instance. */
+/** The cell-local data locations of all the LRP's instances. For a stopped LRP, returns those of its first instance. */
 export function placesOnCells(state: ClusterState, lrp: DesiredLrpSpec): InstancePlace[] {
   const placesOf = (record?: ActualLrp): InstancePlace[] => {
     const { index = 0, imageData } = record ?? {};
@@ -108,7 +114,7 @@ export function placesOnCells(state: ClusterState, lrp: DesiredLrpSpec): Instanc
   return records.length === 0 ? placesOf() : records.flatMap((record) => placesOf(record));
 }
 
-/** Whether it writes to a host directory of that cell. Skep never moves one. */
+/** Whether the LRP writes to a host directory on the cell. Skep never moves host directories. */
 export const hasDirectoryOn = (state: ClusterState, guid: ProcessGuid, cellId: string): boolean => {
   const lrp = state.desired.get(guid)?.value;
   return (
@@ -117,24 +123,24 @@ export const hasDirectoryOn = (state: ClusterState, guid: ProcessGuid, cellId: s
   );
 };
 
-/** How a person moves the host directory of an LRP away from that cell. */
+/** Instructions for manually moving an LRP's host directory off the cell. */
 export function directoryAdvice({ cells, actual }: ClusterState, guid: ProcessGuid, cellId: CellId): string {
   const stop = actual.has(guid) ? `stop ${guid}, ` : '';
   const copy = cells.has(cellId) ? 'copy the directory to' : 'put your own copy of the directory on';
   return `${stop}${copy} another host, and add a constraint for that host`;
 }
 
-/** Whether the next instance of that index is sure to start on the cell of the place. */
+/** Whether the next instance with this index is guaranteed to start on the cell that has the data. */
 function returnsTo(state: ClusterState, next: DesiredLrpSpec, { cellId, index }: InstancePlace): boolean {
   if (next.everyCell === true) return true;
   const staysByRecord = next.placement.sticky && state.actual.get(next.guid)?.has(index) === true;
   if (!staysByRecord || namedCell(state, next, index) !== undefined)
     return onlyCell(state, next, index) === cellId;
-  // A sticky instance waits for a cell that is away.
+  // A sticky instance waits for its cell to come back online.
   return !state.cells.has(cellId as CellId) || possibleCells(state, next).some((host) => host === cellId);
 }
 
-/** A renamed volume is the same data. */
+/** Maps mounts to current volume names, because a renamed volume still holds the same data. */
 function withNewNames(state: ClusterState, user: DataUser): DataUser {
   const { domain } = user;
   const newName = (name: string): string => {
@@ -149,8 +155,8 @@ function withNewNames(state: ClusterState, user: DataUser): DataUser {
 }
 
 /**
- * One sentence for each volume and host directory that the instances of `next` would not find again.
- * `directoriesAtStake` answers for the `VOLUME`s, which no new definition gets.
+ * Returns one sentence for each volume and host directory that instances of `next` would lose access to.
+ * `directoriesAtStake` covers `VOLUME`s, which a new definition never inherits.
  */
 export function mountedDataLeft(state: ClusterState, before: DesiredLrpSpec, next: DesiredLrpSpec): string[] {
   const unmounted = mountsLeft(withNewNames(state, before), next);
@@ -166,5 +172,5 @@ export function mountedDataLeft(state: ClusterState, before: DesiredLrpSpec, nex
   return [...new Set(sentences)];
 }
 
-/** For a plan. */
+/** Formats the sentence as a plan warning. */
 export const leftDataWarning = (sentence: string): string => `${sentence}. The data remains on its host`;

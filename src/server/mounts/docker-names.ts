@@ -8,25 +8,25 @@ import { readRevision } from '../records/applications.ts';
 
 const perInstance = new RegExp(`[._-]?${perInstanceTemplate.source}`, 'g');
 
-/** A volume is named after its Docker name, without the prefix of its project. So that name is one of these two. */
+/** A volume's name is its Docker name without the project prefix, so the Docker name is one of these two. */
 export const possibleNames = ({ domain, name }: VolumeId): string[] => [`${domain}_${name}`, name];
 
-/** The Docker name of a volume that no file describes, such as one of `skep run`. */
+/** The Docker name of a volume that is not in a Compose file, such as one created by `skep run`. */
 export const plainName = ({ domain, name }: VolumeId): string =>
   domain === defaultDomain ? name : `${domain}_${name}`;
 
-/** The entry `data` also stands for `data.0` and `data.host-a`. */
+/** The entry `data` also matches `data.0` and `data.host-a`. */
 export const entryOf = (entries: readonly ApplicationVolume[], name: string): ApplicationVolume | undefined =>
   entries.find((entry) => entry.name === name) ??
   entries
     .filter((entry) => name.startsWith(`${entry.name}.`))
     .sort((a, b) => b.name.length - a.name.length)[0];
 
-/** With the suffix of its instance. Undefined: it has no name in Docker, as an unnamed volume or a directory. */
+/** The Docker name, including the instance suffix. Undefined for an anonymous volume or a directory. */
 export const nameByEntry = ({ adopt, name: stem }: ApplicationVolume, name: string): string | undefined =>
   adopt && `${adopt.replace(perInstance, '').replace(/^[._-]+/, '')}${name.slice(stem.length)}`;
 
-/** Finds what the last Compose file that had a volume said about it. It reads each revision once. */
+/** Returns a lookup for a volume's entry in the latest Compose file that declared it. Reads each revision only once. */
 export function entryReader(context: ApiContext, signal: AbortSignal) {
   const read = new Map<string, readonly ApplicationVolume[]>();
   return async ({ domain, name }: VolumeId): Promise<ApplicationVolume | undefined> => {

@@ -1,4 +1,6 @@
-/** Sets that cells have on their disks, and that the records do not explain: the store is restored, or of a new cluster. */
+/**
+ * Data sets on cell disks that the records do not account for, because the store was restored or the cluster is new.
+ */
 import type { CellId } from '../../model/ids.ts';
 import { type DataSet, isAsRestored, type Volume } from '../../model/volume.ts';
 import { type FoundSet, latestEpoch } from '../../model/volume-disk.ts';
@@ -14,8 +16,8 @@ export type Found = FoundSet & {
 };
 
 /**
- * Lists the sets that present cells have found, without those that an operator has removed.
- * @param id absent: of all volumes
+ * Lists the sets found by online cells, excluding those that an operator has removed.
+ * @param id omit to list the sets of all volumes
  */
 export function foundSets(state: ClusterState, id?: VolumeId): Found[] {
   const { cells, volumes } = state;
@@ -52,7 +54,7 @@ export function formerMirrorText({ isSealed, isAltered, hasCounted }: Found): st
     : 'a former mirror that may have commits that the database lacks';
 }
 
-/** The active copy, if its label has another name than the restored store knows. */
+/** Returns the active copy if the name in its label differs from the name in the restored store. */
 export const renamedSet = (found: readonly Found[], volume: Volume): Found | undefined =>
   found.find(
     ({ id, labelled }) => isAsRestored(volume) && id === volume.data && labelled !== volumeText(volume),
@@ -65,23 +67,23 @@ export function laterSet(state: ClusterState, volume: Volume): Found | undefined
   return renamedSet(found, volume) ?? found.find((set) => isAhead(set, volume) || isRival(set, volume));
 }
 
-/** Whether a set of this volume has seen a later epoch, or was active although the record says that it is new. */
+/** Whether a set of this volume has a later epoch, or has been active although the record marks the volume as new. */
 function isAhead(set: Found, volume: Volume): boolean {
   if (set.volumeId !== volume.id) return false;
   return volume.isNew === true ? set.hasCounted === true : latestEpoch(set) > volume.epoch;
 }
 
-/** Whether the label of another set says that it is the active copy, while the record is still as it was restored. */
+/** Whether another set is labelled as the active copy while the record is unchanged since the restore. */
 function isRival(set: Found, volume: Volume): boolean {
   const claimsToBeActive = set.hasCounted === true && set.replacedIn === undefined;
   if (!isAsRestored(volume) || set.id === volume.data || !claimsToBeActive) return false;
 
-  // Another restore has led to another copy in this epoch, or a later volume had this name.
+  // Either another restore activated a different copy in this epoch, or a later volume used this name.
   return set.volumeId === volume.id ? set.epoch === volume.epoch : (set.at ?? 0) > volume.createdAt;
 }
 
 /**
- * Corrects the sets of a record by their labels. One that was active since the backup is an old copy with later
+ * Updates a record's sets from their labels. A set that has been active since the backup becomes an old copy with later
  * writes.
  */
 export function withFoundSets(volume: Volume, found: readonly Found[], now: number): Volume {
@@ -94,7 +96,7 @@ export function withFoundSets(volume: Volume, found: readonly Found[], now: numb
   return { ...volume, sets };
 }
 
-/** The set with the latest writes, of the volume that was used last. */
+/** Returns the newest set of the most recently used volume. */
 export function latestSet(found: readonly Found[]): Found | undefined {
   const counted = (set: Found): number => Number(set.hasCounted === true);
   const byTime = found.toSorted((a, b) => counted(b) - counted(a) || (b.at ?? 0) - (a.at ?? 0));
@@ -103,7 +105,7 @@ export function latestSet(found: readonly Found[]): Found | undefined {
     .sort((a, b) => b.epoch - a.epoch)[0];
 }
 
-/** The data that a new volume would leave behind. Undefined: there is none, or an operator has chosen to. */
+/** Returns existing data that a new volume would leave behind, unless an operator has chosen to start empty. */
 export function earlierData(found: readonly Found[], volume: Volume): Found | undefined {
   if (volume.isNew !== true || volume.startsEmpty === true) return undefined;
   return latestSet(found.filter(({ volumeId }) => volumeId !== volume.id));

@@ -1,4 +1,4 @@
-/** Where the containers of an LRP have data outside its volumes, and what an operator must hear about that. */
+/** Finds data that an LRP's containers store outside its volumes, and builds the related warnings. */
 
 import { leavesText, unkeptText } from '../../api/volumes/kept-data.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
@@ -39,10 +39,9 @@ const instancesOf = ({ actual }: ClusterState, guid: ProcessGuid): ActualLrp[] =
   [...(actual.get(guid)?.values() ?? [])].flatMap(({ ordinary }) => ordinary?.value ?? []);
 
 /**
- * The directories without whose data a new container would start. The records count too, because they are there when no
- * cell answers.
- *
- * @param declared the `VOLUME`s of the images that run
+ * Returns the directories whose data a new container would lack. Also uses the records, which are available even if no
+ * cell responds.
+ * @param declared the `VOLUME`s of the running images
  */
 export async function directoriesAtStake(
   context: ApiContext,
@@ -68,14 +67,14 @@ export async function directoriesAtStake(
   return [...new Set([...folders, ...recorded])].sort();
 }
 
-/** All `VOLUME`s of the images that run, as far as the records say or the cells have just answered. */
+/** All `VOLUME`s of the running images, according to the records and recent cell responses. */
 export function imageDirectories({ images, replica: { state } }: ApiContext, lrp: DesiredLrp): string[] {
   const declared = runningImages(state, lrp).flatMap(([, image]) => images.volumesOf(image) ?? []);
   const recorded = instancesOf(state, lrp.guid).flatMap(({ imageData }) => imageData?.folders ?? []);
   return [...declared.map(plainDirectory), ...recorded.map(pathIn)];
 }
 
-/** Asks the cells for the directories whose data a new container would lack. Only an operator may give that data up. */
+/** Queries the cells for directories whose data a new container would lack. Only an operator may discard that data. */
 export async function directoriesWithData(
   context: ApiContext,
   lrp: DesiredLrp,
@@ -96,7 +95,7 @@ export async function directoriesWithData(
   return await directoriesAtStake(context, lrp, declared, signal);
 }
 
-/** Why Skep must not update the LRP by itself. Undefined: every path keeps its data. */
+/** Returns why Skep must not update the LRP automatically, or undefined if all data would be preserved. */
 export async function whyDataNeedsPerson(
   context: ApiContext,
   lrp: DesiredLrp,
@@ -110,8 +109,8 @@ export async function whyDataNeedsPerson(
 }
 
 /**
- * For an LRP that has no container yet.
- * @param declared the `VOLUME`s of its image, if a cell has it
+ * Anonymous volume notes for an LRP that has no container yet.
+ * @param declared the image's `VOLUME`s, if a cell has the image
  */
 export function newImageNotes(
   state: ClusterState,
@@ -130,7 +129,7 @@ export function newImageNotes(
   return folders.length === 0 ? [] : [unkeptText(lrp.guid, folders.sort())];
 }
 
-/** For instances that a plan stops, or starts on another cell. */
+/** Notes about data left behind by instances that a plan stops or moves to another cell. */
 export function leavingNotes(
   state: ClusterState,
   leaving: readonly { readonly guid: string; readonly index: number; readonly to?: string }[],
@@ -157,7 +156,7 @@ export const withImageData = (state: ClusterState): ActualLrp[] =>
     return (name?.kind === 'actual' && state.actual.get(name.guid)?.get(name.index)?.ordinary?.value) || [];
   });
 
-/** For `skep status`. Nothing is broken, so these are notes and no problems. */
+/** Notes for `skep status`. Nothing is broken, so they are not reported as problems. */
 export function imageDataNotes(state: ClusterState): string[] {
   const byLrp = Map.groupBy(withImageData(state), ({ guid }) => guid);
   const notes = [...byLrp].flatMap(([guid, all]) => {
@@ -189,7 +188,7 @@ export function imageDataNotes(state: ClusterState): string[] {
   ];
 }
 
-/** The `VOLUME`s of images that lie below the mounts of a volume. */
+/** The image `VOLUME`s nested under a volume's mount points. */
 function foldersBelow(state: ClusterState, volume: Volume) {
   return state.volumes.lrpsNaming(volume.name).flatMap((guid) =>
     instancesOf(state, guid).flatMap((actual) => {
@@ -212,7 +211,10 @@ function foldersBelow(state: ClusterState, volume: Volume) {
   );
 }
 
-/** Where the volume holds such a `VOLUME`, or will when its container ends. Only its home has marks of that. */
+/**
+ * Paths in the volume that hold a nested `VOLUME`, or will once its container exits. Only the home cell has markers for
+ * them.
+ */
 export const joinedDirectories = (state: ClusterState, volume: Volume): string[] => [
   ...new Set(foldersBelow(state, volume).flatMap(({ place, below }) => (place === 'container' ? [] : below))),
 ];
@@ -221,8 +223,7 @@ export const directoryOutside = (state: ClusterState, volume: Volume) =>
   foldersBelow(state, volume).find(({ place }) => place !== 'volume');
 
 /**
- * Warns when backups or a standby copy lack a `VOLUME` below the mount. Whoever has set them up believes that they
- * hold it.
+ * Warns if backups or a standby copy omit a `VOLUME` nested under the mount, which users would expect them to include.
  */
 export function outsideProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
   if ((volume.backup ?? volume.standby) === undefined) return [];
@@ -248,8 +249,8 @@ export function outsideProblems(state: ClusterState, volume: Volume): VolumeProb
 }
 
 /**
- * Throws when the cell runs an older release, which would hide a directory that has joined a volume behind an empty
- * one.
+ * Throws if the cell runs an older release, which would mount an empty directory over a `VOLUME` that was merged into
+ * the volume.
  */
 export function refuseOlderHome(state: ClusterState, volumes: readonly Volume[], cellId: CellId): void {
   if (keepsImageData(state.cells.get(cellId)?.value)) return;

@@ -1,4 +1,4 @@
-/** The `VOLUME`s of stopped LRPs. No record names them, so the cells are asked. */
+/** Finds the `VOLUME` data of stopped LRPs by querying the cells, because no record lists it. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
@@ -8,7 +8,10 @@ import type { ApiContext } from '../context.ts';
 import { askable } from '../images/images.ts';
 import type { InstancePlace } from './data-places.ts';
 
-/** What the instances of a stopped LRP get back when they start. Throws when a cell that keeps data does not answer. */
+/**
+ * Returns the data that a stopped LRP's instances get back when they start. Throws if a cell with retained data does
+ * not respond.
+ */
 export async function keptPlaces(
   context: ApiContext,
   lrp: DesiredLrp,
@@ -18,7 +21,7 @@ export async function keptPlaces(
   if (lrp.completes === 'must' || lrp.instances > 0) return [];
   const keepers = [...state.cells].flatMap(([cellId, { value }]) => (value.keptData ? cellId : []));
 
-  // A presence is written a moment after the container has gone, so other cells are asked too.
+  // Presence records lag behind container removal, so query the other cells too.
   const others = askable(context, state).filter((cellId) =>
     cellKnows(state.cells.get(cellId)?.value, capabilities.imageData),
   );

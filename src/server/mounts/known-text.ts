@@ -1,4 +1,4 @@
-/** Says which data a new volume would leave behind, and which commands continue from there. */
+/** Messages that describe the data a new volume would leave behind, and the commands to resolve that. */
 
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -8,14 +8,14 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
 import { type Found, foundLabel } from './found.ts';
 
-/** A volume that would start empty, and the data that is probably meant. */
+/** A volume that would start empty, and the existing data that the user probably wants. */
 export interface KnownDataMatch {
   readonly wanted: VolumeId;
-  /** A volume of another application, or a set that only a cell knows. */
+  /** Another application's volume, or a set that exists only on a cell's disk. */
   readonly data: Volume | Found;
-  /** The name that both have in Docker. Absent: they have one name in Skep, or lie below such a volume. */
+  /** The Docker name that both share. Absent if they have the same name in Skep, or are nested under such a volume. */
   readonly dockerName?: string | undefined;
-  /** `data` had the wanted name before. */
+  /** `data` previously had the requested name. */
   readonly wasRenamed?: boolean;
 }
 
@@ -40,8 +40,9 @@ export function knownText({ wanted, data, dockerName, wasRenamed }: KnownDataMat
 }
 
 /**
- * The commands that end all use of a volume. The other services of its application run on.
- * @param to where its data goes. Another application takes the place of this one, which therefore goes down
+ * The commands that stop everything using a volume. The application's other services keep running.
+ * @param to the data's destination. If it is in another application, that application replaces this one, which is taken
+ * down
  */
 export function stopCommands(state: ClusterState, id: VolumeId, to = id): string[] {
   const services = to.domain === id.domain ? [] : (state.applications.get(id.domain)?.value.services ?? []);
@@ -59,11 +60,11 @@ const bringCommands = ({ wanted, data }: KnownDataMatch): string[] => [
 
 const emptyCommand = ({ wanted }: KnownDataMatch): string => `skep volume add ${volumeText(wanted)} --empty`;
 
-/** For an instance that waits. It continues by itself after either command. */
+/** The hint for a waiting instance, which starts automatically after either command. */
 export const waysOn = (known: KnownDataMatch): string =>
   `to reuse the data: ${bringCommands(known).join(' && ')}; or to start empty: ${emptyCommand(known)}`;
 
-/** Each command ends its line, so that people can copy it. */
+/** Each command is at the end of its line, so it is easy to copy. */
 export function knownRefusal(state: ClusterState, all: readonly KnownDataMatch[]): SkepError {
   const shown = all.slice(0, shownMax);
   const holders = shown.flatMap(({ data }) => (isFound(data) ? [] : data));

@@ -1,7 +1,7 @@
 /**
- * Nothing starts on an empty volume while its data is known. That is data of the same name on a cell, from an earlier
- * cluster, a volume that had the name before, or a volume of another application that has the same name in Docker.
- * The volumes of a rehearsal have none.
+ * Prevents starting on an empty volume when matching data exists: data with the same name from an earlier cluster, a
+ * volume that previously had the name, or another application's volume with the same Docker name. Rehearsal volumes
+ * never match by Docker name.
  */
 
 import { clusterLimits, refusePastLimit } from '../../api/status/cluster-limits.ts';
@@ -21,12 +21,12 @@ interface Work extends Mounting {
   readonly autoscale?: { readonly max: number } | undefined;
 }
 
-/** All cells, also those that are away: they get their instance when they return. */
+/** All cells, including offline ones, which get their instance when they return. */
 const cellsOf = ({ cells, roster }: ClusterState): string[] => [
   ...new Set([...cells.keys(), ...Object.keys(roster?.value.cells ?? {})]),
 ];
 
-/** The names of the volumes that the work mounts now, or when it scales by itself. */
+/** The names of the volumes that the workload mounts now or after autoscaling. */
 function namesOf(state: ClusterState, work: Work): string[] {
   const most = Math.max(1, work.instances ?? 1, work.autoscale?.max ?? 1);
   return volumeMounts(work).flatMap(({ volume: name, each }) => {
@@ -37,7 +37,7 @@ function namesOf(state: ClusterState, work: Work): string[] {
   });
 }
 
-/** The volumes of the work that hold nothing yet. Throws when the cluster cannot take so many. */
+/** Returns the workloads' volumes that have no data yet. Throws if they would exceed the cluster's volume limit. */
 export function newVolumesOf(state: ClusterState, domain: string, all: readonly Work[], before?: Work) {
   const had = new Set(before && namesOf(state, before));
   const ids = [...new Set(all.flatMap((work) => namesOf(state, work)))]
@@ -57,7 +57,7 @@ export function newVolumesOf(state: ClusterState, domain: string, all: readonly 
 
 type Holder = KnownDataMatch['data'];
 
-/** Indexes what holds data by each name that it may have in Docker. Volumes come before sets, and newer ones first. */
+/** Indexes existing data by each possible Docker name. Volumes come first, newest to oldest, followed by sets. */
 function byDockerName(state: ClusterState, found: ReadonlyMap<string, Found[]>): Map<string, Holder[]> {
   const volumes = [...state.volumes.all.values()]
     .map(({ value }) => value)
@@ -77,7 +77,7 @@ function byDockerName(state: ClusterState, found: ReadonlyMap<string, Found[]>):
   return holders;
 }
 
-/** Indexes renamed volumes by their earlier names. Of several that had one name, the newest wins. */
+/** Indexes renamed volumes by their previous names. If several had the same name, the newest wins. */
 function byEarlierName(state: ClusterState, found: readonly Found[]): Map<string, Volume> {
   const renamed = [...state.volumes.all.values()]
     .map(({ value }) => value)
@@ -100,8 +100,8 @@ const adoptedName = (data: Holder): string[] =>
   isFound(data) || data.adopted === undefined ? [] : [data.adopted.name];
 
 /**
- * Finds the known data of each of these new volumes.
- * @param entries those of the Compose file that is being planned. Absent: the stored files count
+ * Finds existing data for each new volume.
+ * @param entries the volumes in the Compose file being planned. Defaults to those in the stored files
  */
 export async function knownData(
   context: ApiContext,
@@ -148,7 +148,7 @@ async function findInOtherApplication(
     (holders.get(name) ?? []).filter(
       ({ domain }) => domain !== wanted.domain && !state.rehearsals.has(domain),
     );
-  // Read no stored file when nothing could match.
+  // Skip reading stored files if nothing could match.
   if (entries === undefined && possibleNames(wanted).flatMap(otherHolders).length === 0) return undefined;
 
   const entry = entries === undefined ? await storedEntry(wanted) : entryOf(entries, wanted.name);
@@ -157,7 +157,7 @@ async function findInOtherApplication(
 
   for (const data of otherHolders(dockerName)) {
     const theirEntry = await storedEntry(data);
-    // Its file is forgotten, or there was none. A file that asks for this very name probably means it.
+    // The data has no stored Compose file. A file that requests this exact name probably refers to it.
     const guessed = entry === undefined ? [plainName(data)] : possibleNames(data);
     const names = theirEntry === undefined ? guessed : [nameByEntry(theirEntry, data.name)];
     if ([...names, ...adoptedName(data)].includes(dockerName)) return { wanted, data, dockerName };
@@ -165,7 +165,7 @@ async function findInOtherApplication(
   return undefined;
 }
 
-/** Throws when the work would get a new volume whose data is known. What it mounted `before` is not asked again. */
+/** Throws if the workload would get a new volume for which data already exists. Skips volumes that `before` mounted. */
 export async function admitNewVolumes(
   context: ApiContext,
   work: Work,

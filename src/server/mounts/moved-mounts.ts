@@ -1,4 +1,4 @@
-/** The files of a volume keep their places when its mount moves, so a program may no longer find its data. */
+/** Changing a volume's mount path does not move its files, so a program may no longer find its data. */
 import { volumeAbove } from '../../model/image-data.ts';
 import { type Mounting, volumeMounts } from '../../model/volume-use.ts';
 

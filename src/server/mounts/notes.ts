@@ -1,4 +1,4 @@
-/** What somebody should know about the mounts of an LRP that is created or changed. */
+/** User-facing notes about the mounts of a new or updated LRP. */
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { engineSockets } from '../../model/host-mounts.ts';
 import { hasMounts, type VolumeMount, volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
@@ -7,7 +7,7 @@ import { hostDirectoriesOf, volumeOf } from '../../store/core/volumes.ts';
 
 const mostOf = ({ autoscale, instances }: DesiredLrp): number => autoscale?.max ?? instances;
 
-/** Says each thing once: when it becomes true. */
+/** Reports each note only when it first applies. */
 export function mountNotes(state: ClusterState, before: DesiredLrp | undefined, next: DesiredLrp): string[] {
   if (!hasMounts(before) && !hasMounts(next)) return [];
   const known = before === undefined ? [] : standingNotes(state, before);

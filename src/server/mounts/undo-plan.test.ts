@@ -21,7 +21,10 @@ const policy = { steadyMs: 0, watchMs: 0, stopFirst: false };
 const back = { at: 0, problem: { code: 'crashed', text: '' } };
 
 describe('which starts get a snapshot', () => {
-  /** `2`: an instance of version 2. `2 u1`: during update u1 to 2. `task`: its command. `back`: its way back. `waived`: 2 is. */
+  /**
+   * Parses `2` (an instance of version 2) and `2 u1` (during update u1 to version 2). Suffixes: `task` (the pre-update
+   * command), `back` (the rollback) and `waived` (version 2 skips its snapshot).
+   */
   function writing(text: string): Writing {
     const [definition, id, how] = text.replace(' waived', '').split(' ');
     const change = { ...policy, from: 1, to: 2, ...(how === 'back' && { back }) };
@@ -81,7 +84,7 @@ function fixture(generation: number, volumes: Volume[], mounts = [mountOf('data'
   return { state, desired, plan: (to?: number) => undoPlan(state, desired, to) };
 }
 
-test('an undo returns to before the last update, and names the other users', () => {
+test("an undo reverts the last update and lists the volume's other users", () => {
   const { plan } = fixture(3, [written('data', 3, [snapshot(1, 2), snapshot(2, 3)])]);
   expect(plan()).toMatchObject({
     from: 3,
@@ -98,26 +101,26 @@ test('an undo warns that it discards a mirror', () => {
   expect(plan().warnings.join()).toContain('the rollback discards the mirror of volume data');
 });
 
-test('an undo never takes an older snapshot for that of the last update', () => {
+test("an undo never substitutes an older snapshot for the last update's", () => {
   const hint = expect.stringContaining('from before version 2: skep rollback db 1 --data');
   expect(fixture(3, [written('data', 3, [snapshot(1, 2)])]).plan).toThrow(
     expect.objectContaining({ message: expect.stringContaining('to version 3 has no snapshot'), hint }),
   );
-  // The waived update to 3 has failed, so 2 runs again.
+  // The --no-snapshot update to version 3 failed, so version 2 is running again.
   const { state, desired } = fixture(2, [written('data', 2, [snapshot(1, 2)])]);
   const waived = { ...desired, noSnapshotFor: 3 };
   expect(() => undoPlan(state, waived)).toThrow('to version 3 used --no-snapshot');
   expect(undoPlan(state, waived, 1).warnings).toEqual([expect.stringContaining('This snapshot is older')]);
 });
 
-test('after a plain rollback it returns only the data', () => {
+test('after a plain rollback, an undo reverts only the data', () => {
   expect(fixture(1, [written('data', 1, [snapshot(1, 2), snapshot(2, 1)])]).plan()).toMatchObject({
     from: 1,
     to: 1,
   });
 });
 
-test('a volume without a snapshot may stay only if the new definition has not written to it', () => {
+test('allows a volume without a snapshot only if the new definition has not written to it', () => {
   const plan = (second: Volume) =>
     fixture(2, [written('own.0', 2, [snapshot(1, 2)]), second], [mountOf('own', { each: true })]).plan();
   expect(plan(written('own.1', 1)).volumes.map(({ snapshot }) => snapshot?.id)).toEqual(['s12', undefined]);
@@ -133,7 +136,7 @@ test.each([
   expect(() => fixture(2, [volume]).plan()).toThrow(words);
 });
 
-test('the plan of an update says where it keeps no snapshot', () => {
+test('an update plan warns about volumes that get no snapshot', () => {
   const { state, desired } = fixture(
     1,
     [written('data', 1), written('logs', 1, [], 'ext4')],
@@ -146,7 +149,7 @@ test('the plan of an update says where it keeps no snapshot', () => {
   });
 });
 
-test('an update that returns says that the data has not, if its definition wrote to it', () => {
+test('a rolled-back update warns that data it wrote was not rolled back', () => {
   const change = { ...policy, from: 1, to: 2, back };
   const rollout = { id: 'u2', guid: 'db' as ProcessGuid, change } as Rollout;
   const said = (volume: Volume) => dataAfterReturn(fixture(1, [volume]).state, rollout);
@@ -155,7 +158,7 @@ test('an update that returns says that the data has not, if its definition wrote
   expect(said(written('data', 1))).toBeUndefined();
 });
 
-test('the advice after a failed image names only a way that exists', () => {
+test('the advice after a failed image suggests only available options', () => {
   const hint = (volume: Volume) => {
     const { state, desired } = fixture(1, [volume]);
     return dataReturnAdvice(state, desired, 2)?.hint;
@@ -169,7 +172,7 @@ test.each([
   ['was made before it', -1, 'skep volume restore data'],
   ['was made after it', 1, 'skep volume backups data'],
   ['is still to come', undefined, 'skep volume backups data'],
-])('the advice after a failed update fits a last backup that %s', (_name, offset, words) => {
+])('tailors the advice after a failed update to a latest backup that %s', (_name, offset, words) => {
   const { state, desired } = fixture(1, []);
   const at = 1_000;
   const last = offset && { id: '4f2a91c0', at: at + offset };

@@ -1,4 +1,4 @@
-/** Decides to which snapshots an LRP can return, and says what updates mean for its data. */
+/** Decides which snapshots an LRP can roll back to, and describes how updates affect its data. */
 
 import { rebuildWarnings } from '../../api/mirror/text.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
@@ -19,7 +19,7 @@ import { unfinishedTask } from '../../store/core/unfinished-task.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
 import { snapshotsKept, writerOf } from './core/volume-snapshots.ts';
 
-/** One transaction changes them all. */
+/** All volumes must fit in one transaction. */
 const volumesMax = 1_000;
 
 type Snapshot = DataSet & { readonly before: NonNullable<DataSet['before']> };
@@ -54,7 +54,7 @@ const snapshotsOf = ({ sets }: Volume, lrp: DesiredLrp): Snapshot[] =>
       set.kind === 'snapshot' && set.before?.lrp === lrp.guid && set.before.lrpEpoch === lrp.epoch,
   );
 
-/** Why a volume can have no snapshots. Undefined: its home can make them, or nobody knows. */
+/** Returns why a volume cannot have snapshots, or undefined if it can or support is unknown. */
 function whyNoSnapshots({ cells }: ClusterState, { driver, home }: Volume): string | undefined {
   if (driver !== undefined) return 'volumes that use a driver do not support snapshots';
   const disk = home && cells.get(home)?.value.volumeDisk;
@@ -63,8 +63,8 @@ function whyNoSnapshots({ cells }: ClusterState, { driver, home }: Volume): stri
 }
 
 /**
- * Plans the return of an LRP and its data to an earlier definition. Throws unless every volume that this definition
- * writes to can be as it left it.
+ * Plans the rollback of an LRP and its data to an earlier definition. Throws unless every volume that definition writes
+ * to can be returned to the state it left.
  */
 export function undoPlan(state: ClusterState, desired: DesiredLrp, wanted?: number): UndoPlan {
   const { guid, generation: from } = desired;
@@ -121,7 +121,7 @@ const matchingSnapshot = (volume: Volume, lrp: DesiredLrp, { from, to, update }:
     ({ before }) => before.from === from && before.to === to && before.update === update,
   );
 
-/** Names what uses the volume besides this LRP. */
+/** Lists the volume's users other than this LRP. */
 const otherUsers = (state: ClusterState, volume: Volume, { guid }: DesiredLrp): string[] =>
   usersOf(state, volume)
     .filter((user) => user.kind !== 'lrp' || user.guid !== guid)
@@ -153,8 +153,8 @@ function isTouched(volume: Volume, desired: DesiredLrp, before: Snapshot['before
 }
 
 /**
- * Chooses the snapshot to return to: the one that definition `wanted` left, or else the one from before the last
- * update. What a plain rollback kept holds newer data, so it is not taken unasked.
+ * Chooses the snapshot of definition `wanted`, or by default the one from before the last update. A snapshot taken by a
+ * plain rollback has newer data, so it is used only on request.
  */
 function chooseSnapshot(
   state: ClusterState,
@@ -178,8 +178,8 @@ function chooseSnapshot(
 }
 
 /**
- * Throws when the last update has no snapshot. Whoever names no number wants to undo that update, and a snapshot of an
- * earlier one would take back much more.
+ * Throws if the last update has no snapshot. Without a version number the user means that update, and an earlier
+ * snapshot would discard much more data.
  */
 function refuseOlderSnapshot(
   { guid, generation, noSnapshotFor }: DesiredLrp,
@@ -218,7 +218,7 @@ function noSnapshot(
   });
 }
 
-/** Throws unless the snapshot is on the disk of the home, and the home is present. */
+/** Throws unless the home cell is online and has the snapshot on disk. */
 function refuseAway({ cells }: ClusterState, volume: Volume, { id, cellId }: DataSet): void {
   const text = volumeText(volume);
   if (cellId !== volume.home) {
@@ -235,10 +235,7 @@ function refuseAway({ cells }: ClusterState, volume: Volume, { id, cellId }: Dat
     );
 }
 
-/**
- * Throws while the command before an update has not ended. It would wait for the hold, and then run on the returned
- * data.
- */
+/** Throws while a pre-update command is unfinished. It would wait for the hold, then run on the rolled-back data. */
 export function refuseBeforeTask(state: ClusterState, { guid }: DesiredLrp): void {
   unfinishedTask(state, activeRollout(state, guid), true);
 }
@@ -261,7 +258,7 @@ export function snapshotOutlook(
 
   const byReason = Map.groupBy(volumes, (volume) => whyNoSnapshots(state, volume));
   const kept = byReason.get(undefined) ?? [];
-  // A cell of an older release makes it only after the stop.
+  // Cells on older releases take the snapshot only after stopping the instance.
   const isEarly = (volume: Volume): boolean =>
     mountersOf(state, volume).some(({ guid }) => guid === desired.guid) &&
     cellKnows(volume.home && state.cells.get(volume.home)?.value, capabilities.preparations);
@@ -280,7 +277,10 @@ export function snapshotOutlook(
 const toSnapshot = (text: string, guid: string): Advice =>
   advice({ text, command: ['rollback', guid, '--data'], loses: 'data written since the update started' });
 
-/** Advises a backup from before the update. A restore takes the newest one, and a later one holds the damage too. */
+/**
+ * Recommends a backup from before the update. A restore defaults to the newest backup, which may already include the
+ * damage.
+ */
 function toBackup(text: string, volume: Volume, updatedAt: Millis): Advice {
   const name = volumeText(volume);
   const lastAt = volume.backup?.last?.at;
@@ -291,7 +291,10 @@ function toBackup(text: string, volume: Volume, updatedAt: Millis): Advice {
   );
 }
 
-/** What an update that has returned may have done to one volume. Undefined: its definition never wrote to it. */
+/**
+ * Describes how a rolled-back update may have changed a volume. Returns undefined if its definition never wrote to the
+ * volume.
+ */
 export function changedByUpdate(state: ClusterState, volume: Volume, { id, guid, at, change }: Rollout) {
   if (change?.back === undefined || !volume.writers?.some(({ update }) => update === id)) return undefined;
   const text = `version ${change.to} of ${guid} may have changed the data, which was not rolled back`;
@@ -302,7 +305,7 @@ export function changedByUpdate(state: ClusterState, volume: Volume, { id, guid,
   return { text, ...toBackup(`${why}; if the data is damaged, restore a backup`, volume, at) };
 }
 
-/** The same for all volumes, as one sentence. */
+/** Summarizes `changedByUpdate` for all volumes in one sentence. */
 export function dataAfterReturn(state: ClusterState, rollout: Rollout): string | undefined {
   if (rollout.change?.back === undefined) return undefined;
   const changed = [...state.volumes.all.values()].flatMap(({ value: volume }) => {
@@ -313,7 +316,7 @@ export function dataAfterReturn(state: ClusterState, rollout: Rollout): string |
   return first && `${listed(changed.map(({ volume }) => volume))}: ${first.text}; ${first.hint}`;
 }
 
-/** How the data from before a definition can return. Undefined: the LRP writes to no volume. */
+/** Advice on recovering the data from before a definition. Returns undefined if the LRP writes to no volume. */
 export function dataReturnAdvice(
   state: ClusterState,
   lrp: DesiredLrp,

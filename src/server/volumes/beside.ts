@@ -1,4 +1,4 @@
-/** The data that the users of a volume have beside it on its home. It stays there when the volume gets another home. */
+/** Lists other data that a volume's services keep on its home cell. That data stays behind when the volume moves. */
 
 import { placeText } from '../../model/data-places.ts';
 import type { CellId } from '../../model/ids.ts';

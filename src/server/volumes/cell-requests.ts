@@ -1,4 +1,4 @@
-/** Answers what cells ask and report about volumes. A cell changes only what lies on its own disk. */
+/** Handles volume requests and reports from cells. A cell may only change what is on its own disk. */
 
 import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
 import { withCheck } from '../../api/volumes/copy-checks.ts';
@@ -54,7 +54,7 @@ const notNow = (message: string): SkepError => new SkepError('ResourceConflict',
  * the container must wait, and `InvalidStateTransition` when it must never start.
  */
 export async function openVolume(context: CellContext, asked: Asked): Promise<Answer> {
-  // A refusal writes nothing, so this comes first.
+  // Record these first, because a rejected request writes nothing.
   if (context.replica.state.restored !== undefined && asked.writers !== undefined)
     await recordLaterWriters(context, asked, asked.writers);
 
@@ -67,7 +67,7 @@ export async function openVolume(context: CellContext, asked: Asked): Promise<An
   return answer;
 }
 
-/** Stores the writers that the disk of the home knows, and the restored store does not. */
+/** Records writers that appear on the home cell's disk but not in the restored store. */
 function recordLaterWriters(
   context: CellContext,
   asked: Asked,
@@ -80,7 +80,7 @@ function recordLaterWriters(
   });
 }
 
-/** Returns the answer for the cell, and the record with the snapshot and the writer of this start. */
+/** Returns the response for the cell, and the record updated with this start's snapshot and writer. */
 function decideOpening(
   context: CellContext,
   stored: Volume | undefined,
@@ -93,7 +93,7 @@ function decideOpening(
   const writing = admitUser(state, cellId, asked, volume);
   if (asked.isInUse === true) return { next: volume, answer: {} };
 
-  // The cell does each of these, and then asks again.
+  // The cell performs the requested step, then repeats the request.
   if (volume.isNew === true && asked.isMade !== true) return { next: volume, answer: { first: 'make' } };
   const before = writing && snapshotDue(volume, writing);
   if (before !== undefined && asked.snapshot === undefined)
@@ -107,7 +107,7 @@ function decideOpening(
   return { next, puts: dropped.map((set) => discardCopy(volume, set, clock.now())), answer: {} };
 }
 
-/** Returns the record if the cell is its home, and knows the same epoch and active copy. Otherwise it throws. */
+/** Returns the record. Throws unless the cell is the volume's home and agrees on the epoch and active copy. */
 function requireHome(volume: Volume | undefined, asked: Asked, cellId: CellId): Volume {
   const isAsAsked =
     volume?.id === asked.volumeId && volume.epoch === asked.epoch && volume.data === asked.data;
@@ -115,7 +115,9 @@ function requireHome(volume: Volume | undefined, asked: Asked, cellId: CellId): 
   throw notNow(`volume ${volumeText(asked)} is not assigned to host ${cellId} in epoch ${asked.epoch}`);
 }
 
-/** Throws while the volume is held, or while a person must choose between the record and data on a disk. */
+/**
+ * Throws while the volume is held, or while an operator must resolve a conflict between the record and data on disk.
+ */
 function refuseWhileBlocked(state: ClusterState, volume: Volume): void {
   if (volume.hold !== undefined) throw notNow(`volume ${volumeText(volume)} is locked: ${volume.hold.text}`);
 
@@ -132,8 +134,8 @@ function markAsMade(volume: Volume): Volume {
 }
 
 /**
- * Adds the snapshot that the cell has made to the record. `dropped` has the sets that cells are to delete.
- * @param before what a snapshot is due for. Undefined: none is due any more, so this one is dropped
+ * Adds the cell's snapshot to the record. `dropped` lists the sets that cells should delete.
+ * @param before the change that the snapshot precedes. If undefined, the snapshot is no longer needed and is dropped
  */
 function recordSnapshot(
   { cellId, clock }: CellContext,
@@ -149,11 +151,11 @@ function recordSnapshot(
   const set = { id, kind: 'snapshot', cellId, epoch: volume.epoch, at, before } as const;
   if (before === undefined) return { volume, dropped: [set] };
 
-  // A young volume may have been measured only while it was empty. The cell measures a set without a size.
+  // A new volume may have been measured only while empty. Omitting the size makes the cell measure the set.
   return withSnapshot(volume, { ...set, bytes: volume.bytes || undefined });
 }
 
-/** Orders a cell to delete a set that never was the active copy. */
+/** Instructs a cell to delete a set that was never the active copy. */
 const discardCopy = (volume: Volume, { id, cellId }: DataSet, at: number): Put =>
   put(discardKey(cellId, id), { v: 1, id, cellId, volumeId: volume.id, isCopy: true, at });
 
@@ -161,8 +163,8 @@ const lrpNamed = (state: ClusterState, guid: string): DesiredLrp | undefined =>
   state.desired.get(guid as DesiredLrp['guid'])?.value;
 
 /**
- * Throws unless the instance or task may use the volume on this cell. Returns the definition with which it writes.
- * Undefined: it only reads, or it is a task that belongs to no update.
+ * Throws unless the instance or task may use the volume on this cell. Returns the writing definition, or undefined for
+ * read-only use and for tasks that are not part of an update.
  */
 function admitUser(
   state: ClusterState,
@@ -186,7 +188,7 @@ function admitTask(
   if (!writesTo(volumesOf(task), volume)) return undefined;
   refuseOnProblem(volume, olderTaskProblem(state, volume, task.image));
 
-  // The command before an update writes for the new definition.
+  // A pre-update command writes on behalf of the new definition.
   const rollout = [...state.rollouts.values()]
     .map(({ value }) => value)
     .find(({ change, ended }) => ended === undefined && change?.before?.task === user.guid);
@@ -224,8 +226,8 @@ function refuseOnProblem(volume: Volume, problem: VolumeProblem | undefined): vo
 }
 
 /**
- * Throws for a definition that the LRP has left, unless an update is still going forward. A claim may have been made
- * just before an undo, and its definition must not meet the data that has returned.
+ * Rejects an outdated definition unless an update is still rolling forward. A claim made just before an undo must not
+ * run its definition against the rolled-back data.
  */
 function refuseOldDefinition(state: ClusterState, { guid, generation }: DesiredLrp): void {
   const change = activeRollout(state, guid)?.change;
@@ -252,7 +254,7 @@ export async function recordHostname(
   }
 }
 
-/** Stores the sizes that a cell has measured, and removes the orders to delete that it has dealt with. */
+/** Stores the sizes that a cell has measured, and removes the deletion requests that it has processed. */
 export async function reportVolumes(
   context: CellContext,
   { sizes, deleted, checked }: CellRequestParams<'reportVolumes'>,
@@ -279,7 +281,7 @@ export async function reportVolumes(
   return {};
 }
 
-/** The record with the size of one set. The active copy follows larger changes, and another set gets its size once. */
+/** Updates the size of one set. The active copy is updated on significant changes; other sets are sized only once. */
 function withSize(volume: Volume, { id, cellId }: Pick<DataSet, 'id' | 'cellId'>, bytes: number): Volume {
   if (volume.home === cellId && volume.data === id)
     return hasDrifted(volume.bytes, bytes) ? { ...volume, bytes } : volume;
@@ -290,14 +292,14 @@ function withSize(volume: Volume, { id, cellId }: Pick<DataSet, 'id' | 'cellId'>
 }
 
 interface Change {
-  /** The same object: the record stays. */
+  /** Return the same object to leave the record unchanged. */
   readonly next: Volume | undefined;
   readonly puts?: readonly Put[];
 }
 
 /**
- * Applies a change to the record of a volume, unless it throws a refusal.
- * @param trustsCache false: a majority confirms the answer, and this server's copy is as new as that answer
+ * Applies a change to a volume's record. `change` throws to reject the request.
+ * @param trustsCache if false, uses a quorum read and waits for this server's replica to catch up with it
  */
 export function settleVolume(
   context: CellContext,

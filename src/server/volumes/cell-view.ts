@@ -1,4 +1,4 @@
-/** What one cell learns about volumes: those of which it holds data, and those without a home that its work mounts. */
+/** The volumes sent to a cell: those it stores data for, and driver volumes that its workloads mount. */
 
 import type { AssignmentItem } from '../../api/cells/assignment-item.ts';
 import type { AssignedVolume, AssignedVolumes } from '../../api/volumes/volume-protocol.ts';

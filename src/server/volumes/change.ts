@@ -1,4 +1,4 @@
-/** Changes the records of some volumes in one transaction. */
+/** Updates several volume records in one transaction. */
 
 import { copiesGivenUp } from '../../api/volumes/volume-jobs.ts';
 import type { EventType } from '../../model/event.ts';
@@ -19,7 +19,7 @@ export interface VolumeLine {
 /** Other records that change in the same transaction. */
 export interface Alongside {
   readonly keys: readonly string[];
-  /** It may throw, and it may be called again. */
+  /** May throw, and may be called more than once. */
   decide(records: readonly (StoredRecord | undefined)[]): {
     readonly puts: readonly Put[];
     readonly deletes: readonly string[];
@@ -27,17 +27,14 @@ export interface Alongside {
 }
 
 export interface VolumeChange {
-  /** Returns the same object to change nothing. It may throw, and it may be called again. */
+  /** Returns the same object to make no change. May throw, and may be called more than once. */
   readonly change: (volume: Volume) => Volume;
-  /** For the event log, once for each volume that changes. */
+  /** The event to log for each volume that changes. */
   readonly line?: VolumeLine | ((volume: Volume) => VolumeLine | undefined) | undefined;
   readonly alongside?: Alongside | undefined;
 }
 
-/**
- * Changes the volumes, and tells cells to delete the copies that the change gives up. Returns the records as they are
- * afterwards.
- */
+/** Updates the volumes and instructs cells to delete any copies that the change drops. Returns the updated records. */
 export async function changeVolumes(
   context: ApiContext,
   call: Call,
@@ -68,7 +65,7 @@ export async function changeVolumes(
   return result;
 }
 
-/** The orders to delete the standby copies and spares that a change gives up. */
+/** Returns deletion requests for the standby copies and spares that a change drops. */
 export const discardGivenUp = (before: Volume, after: Volume, at: number): Put[] =>
   copiesGivenUp(before, after).map((set) =>
     put(discardKey(set.cellId, set.id), { v: 1, ...set, volumeId: before.id, at }),

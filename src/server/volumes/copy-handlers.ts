@@ -1,4 +1,4 @@
-/** Begins moves and refreshes, and changes the standby setting. The leader does the work. */
+/** Handlers that start moves and syncs and change standby settings. The leader runs the jobs. */
 
 import { standbyCopyOf, whyNoStandby, withStandby } from '../../api/volumes/standby.ts';
 import { pauseOutlook } from '../../api/volumes/standby-pause.ts';
@@ -30,7 +30,7 @@ import { hasSet, refuseFixed, togetherWith, whyOtherOwners } from './targets.ts'
 
 const refusal = (message: string, hint: string) => new SkepError('InvalidStateTransition', message, { hint });
 
-/** Returns the home of a volume. Throws unless it can send the data now. */
+/** Returns the volume's home cell. Throws unless that cell can send the data now. */
 export function requireHomeWithData(state: ClusterState, volume: Volume): CellId {
   const { home, data, isNew } = volume;
   const text = volumeText(volume);
@@ -116,7 +116,7 @@ export async function startMove(
   return id;
 }
 
-/** Cancels the job of a volume. If it is held for a restore that has failed, it may now begin empty. */
+/** Cancels a volume's job. If the volume is held after a failed restore, allows it to start empty. */
 const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, call) => {
   await currentState(context, call.signal);
   const [volume] = await changeVolumes(context, call, [params], {
@@ -135,12 +135,12 @@ const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, 
   return { job: volume?.ended?.['restore']?.id ?? '', text: jobLabels.restore, beginsEmpty: true };
 };
 
-/** Lifts the hold of a volume whose data has not come. Undefined: it has no such hold. */
+/** Releases the hold on a volume whose data never arrived. Returns undefined if there is no such hold. */
 function letBeginEmpty(volume: Volume, actor: string, now: number): Volume | undefined {
   const { job, hold, ...idle } = volume;
   if (job !== undefined || hold === undefined) return undefined;
 
-  // A restore of the store ends the job that was to bring the first data, and notes no end.
+  // Restoring the store drops the job that was fetching the initial data, without recording an outcome.
   const cutOff = volume.isNew === true ? { id: volume.id, at: now } : undefined;
   const failed = volume.ended?.['restore'] ?? cutOff;
   if (failed === undefined) return undefined;
@@ -153,7 +153,7 @@ function letBeginEmpty(volume: Volume, actor: string, now: number): Volume | und
   return { ...idle, ended: { ...volume.ended, restore } };
 }
 
-/** Marks the job as cancelled, so that the leader ends it. Throws when there is none, or when it is too late. */
+/** Marks the job as cancelled so that the leader ends it. Throws if there is no job or it is too late to cancel. */
 function cancelJob(volume: Volume, actor: string): Volume {
   const { job } = volume;
   const text = volumeText(volume);
@@ -255,7 +255,7 @@ const removeStandby: Handler<'removeStandby'> = async (context, { params }, call
           `disable failover first: skep volume failover ${volumeText(stored)} off`,
         );
 
-      // The copy may be all that is left.
+      // The standby copy may be the only remaining copy.
       if (standbyCopyOf(stored) !== undefined) requireHomeWithData(state, stored);
       return withStandby(stored, false, context.clock.now());
     },
@@ -264,7 +264,7 @@ const removeStandby: Handler<'removeStandby'> = async (context, { params }, call
   return { volumes: all.map(volumeText) };
 };
 
-/** A transaction has a limit. The volumes of further instances take the setting from the first. */
+/** Transaction size is limited. Volumes of additional instances inherit the setting from the first. */
 const instancesMax = 16;
 
 const setLrpStandby: Handler<'setLrpStandby'> = async (context, { params: { guid } }, call) => {

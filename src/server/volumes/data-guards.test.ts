@@ -1,6 +1,6 @@
 /**
- * Crosses every operation that stops, replaces, moves, copies or deletes with every kind of place, in the main container
- * and in a sidecar. A new kind, route or leader loop fails here until somebody has decided what it does to data.
+ * Tests every operation that stops, replaces, moves, copies or deletes against every kind of data location, in the main
+ * container and in a sidecar. A new kind, route or leader loop fails here until its effect on data is classified.
  */
 
 import { describe, expect, test } from 'vitest';
@@ -21,7 +21,10 @@ import { encode } from '../../store/core/codec.ts';
 import { decideCommit } from '../gitops/core/decide.ts';
 import { leaderLoops } from '../leader-loops.ts';
 
-/** `named`: a plan, a refusal or a reason to wait names the place. `kept`: nothing is said, and the instance stays with its data. */
+/**
+ * `named`: a plan, error or wait reason mentions the location. `kept`: nothing is reported, and the instance stays with
+ * its data.
+ */
 type Outcomes = Record<PlaceKind, 'named' | 'kept'>;
 
 const always: Outcomes = { volume: 'named', host: 'named', bound: 'named', image: 'named' };
@@ -33,7 +36,7 @@ interface Operation {
   /** The routes and leader loops that this guard protects. */
   readonly covers?: string;
   readonly first?: Variant;
-  /** Returns what a person gets to read. */
+  /** Returns the output shown to the user. */
   run(data: PlacedData): Promise<unknown>;
   readonly outcomes: Outcomes;
   readonly inSidecar?: Outcomes;
@@ -98,7 +101,7 @@ async function restart(data: PlacedData) {
   return notes;
 }
 
-/** Then the auction prefers the other cell. */
+/** Loads the cell so that the auction prefers the other one. */
 async function fillCell({ world, cellId }: PlacedData) {
   const placement = { constraints: [`node.id == ${cellId}`] };
   await world.call('desireLrp', {
@@ -173,12 +176,12 @@ const operations: Record<string, Operation> = {
     run: (data) => commit(data, { lrp: { instances: 0 } }),
     outcomes: onlyImage,
   },
-  // `skep down` has named the VOLUME.
+  // `skep down` has already reported the VOLUME.
   'a commit that mounts other data after skep down': {
     run: after('down', (data) => commit(data, otherMount)),
     outcomes: { ...always, image: 'kept' },
   },
-  // A job gets no sidecar, and so none of its mounts.
+  // A job runs without sidecars, so it gets none of their mounts.
   'a job without a command': {
     covers: 'desireTaskLike setSchedule runSchedule schedules',
     run: (data) => job(data),
@@ -227,7 +230,7 @@ const operations: Record<string, Operation> = {
 const cells = placeKinds.flatMap((kind) => [[kind, 'main'] as const, [kind, 'sidecar'] as const]);
 
 describe.each(Object.entries(operations))('%s', (_name, operation) => {
-  test.each(cells)('%s of the %s container', async (kind, container) => {
+  test.each(cells)('reports or keeps %s data of the %s container', async (kind, container) => {
     const data = await placedData(kind, container, operation.first);
     const told = JSON.stringify([await operation.run(data)]);
     const isWithData = (data.world.instance('db')?.cellId ?? data.cellId) === data.cellId;
@@ -237,7 +240,10 @@ describe.each(Object.entries(operations))('%s', (_name, operation) => {
   });
 });
 
-/** These take no data from an instance: they only read it, delete what a person has named, or concern other things. */
+/**
+ * These never separate an instance from its data: they only read it, delete what the user named, or are unrelated to
+ * data.
+ */
 const harmless = `
   desireLrp stopRestart plan stopRebalance desireTask cancelTask deleteTask callbacks upsertDomain updateSettings
   setVolumeBackup removeVolumeBackup startVolumeBackup listVolumeBackups createVolume cancelVolumeJob
@@ -255,7 +261,7 @@ const harmless = `
   challenge join renewCertificate returnHost createToken revokeToken enter addUser revokeUser changeGrants renewUser
   confirmTrust startRotation finishRotation abortRotation revokeCertificates`;
 
-test('every route that changes something, and every leader loop, has a row or is known to be harmless', () => {
+test('every mutating route and leader loop is covered or listed as harmless', () => {
   const known = [harmless, ...Object.values(operations).map(({ covers }) => covers)].join(' ').split(/\s+/);
   const changing = Object.entries(paths).flatMap(([name, { method }]) => (method === 'GET' ? [] : name));
   const all = [...changing, ...leaderLoops.map(({ name }) => name)];
@@ -267,13 +273,13 @@ test('a commit waits when it removes a service that runs as a sidecar', async ()
   expect(await commit(data, { lrp: { sidecars: undefined } })).toBe('it removes service side');
 });
 
-/** No cell runs here, so the test says that the volume has been written. */
+/** No cell runs in this test, so mark the volume as written directly. */
 async function changeVolume({ world }: PlacedData, change: Partial<Volume>): Promise<void> {
   for (const { key, value } of world.state.volumes.all.values())
     await world.server.put(key, encode('volume', { ...value, isNew: undefined, ...change }));
 }
 
-test('the old name of a renamed volume starts empty only when a person says so', async () => {
+test('the old name of a renamed volume starts empty only on explicit request', async () => {
   const data = await placedData('volume', 'main');
   const { world, spec } = data;
   await changeVolume(data, {});
@@ -292,7 +298,7 @@ test('the old name of a renamed volume starts empty only when a person says so',
   expect(world.instance('db')?.state).toBe('RUNNING');
 });
 
-test('a move and the removal of a host name the backups on its disk', async () => {
+test("a volume move and a host removal report the backups on the host's disk", async () => {
   const data = await placedData('volume', 'main');
   await changeVolume(data, {
     backup: { ...backupDefaults, target: '/backups', since: 0, localTo: data.cellId },

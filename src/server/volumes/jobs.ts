@@ -1,6 +1,6 @@
 /**
- * Drives the jobs on volumes, and begins those that are due. It runs on the leader, and decides from records alone. So
- * the next leader continues where this one died.
+ * Runs volume jobs on the leader and starts those that are due. Decisions depend only on stored records, so a new
+ * leader can resume the work.
  */
 
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -21,28 +21,28 @@ type Kind = VolumeJob['kind'];
 export interface Due<K extends Kind> {
   readonly at: Millis;
   readonly job: Omit<JobOf<K>, 'id' | 'since'>;
-  /** All volumes that share the job. Absent: only this one. */
+  /** All volumes that share the job. Defaults to this volume only. */
   readonly volumes?: readonly Volume[];
 }
 
 export interface JobKind<K extends Kind> {
-  /** How many run at once in the cluster. The others wait. */
+  /** The maximum number of concurrent jobs of this kind in the cluster. */
   readonly atOnce: number;
-  /** When the loop should begin one by itself. It is asked only while the volume has no job. */
+  /** When to start a job automatically. Called only while the volume has no job. */
   due?(state: ClusterState, volume: Volume, now: Millis): Due<K> | undefined;
-  /** A change of the record that takes no work on a cell. */
+  /** Returns a record update that requires no work on a cell. */
   note?(state: ClusterState, volume: Volume, now: Millis): { volume: Volume; line?: VolumeLine } | undefined;
-  /** Must end with `job.finish`, or throw. After a change of the leader it is called again, with a higher `tries`. */
+  /** Must call `job.finish` or throw. Called again with a higher `tries` after a leader change. */
   run(job: RunningJob<K>): Promise<void>;
   /** Reverts changes outside the volumes after a failure or cancellation. It is retried if it throws. */
   rollBack?(job: RunningJob<K>): Promise<void>;
-  /** Tidies the record after a failure or a cancellation. */
+  /** Cleans up the record after a failure or cancellation. */
   failed?(volume: Volume, error: unknown): Volume;
 }
 
 export type JobKinds = { readonly [K in Kind]?: JobKind<K> };
 
-/** A job that ends every leader must not continue for ever. */
+/** Stops a job that crashes every leader from being retried forever. */
 const triesMax = 3;
 
 export const volumeJobs = (kinds: JobKinds): LeaderLoop =>
@@ -59,7 +59,7 @@ export const volumeJobs = (kinds: JobKinds): LeaderLoop =>
     },
   });
 
-/** So that every volume gets its turn when more is due than may run. */
+/** Prevents starvation when more jobs are due than may run concurrently. */
 function longestIdleFirst({ volumes }: ClusterState): Volume[] {
   const idleSince = ({ ended = {} }: Volume) => Math.max(0, ...Object.values(ended).map(({ at }) => at));
   return [...volumes.all.values()].map(({ value }) => value).sort((a, b) => idleSince(a) - idleSince(b));
@@ -77,7 +77,7 @@ class Driver {
     this.#term = term;
   }
 
-  /** Returns when the next pass is due. */
+  /** Returns the time at which the next pass is due. */
   async pass(): Promise<Millis> {
     const { replica, clock, log } = this.#context;
     for (const job of this.#running.values()) job.look();
@@ -86,7 +86,7 @@ class Driver {
     let nextAt = Infinity;
     for (const volume of longestIdleFirst(replica.state)) {
       if (this.#term.call.signal.aborted) break;
-      // One volume that fails holds up no other.
+      // One failing volume must not block the others.
       const at = await this.#tend(volume).catch((error: unknown) => {
         log.warn('volume.not_tended', { volume: volumeText(volume), reason: messageOf(error) });
         return clock.now() + 5_000;
@@ -96,7 +96,7 @@ class Driver {
     return nextAt;
   }
 
-  /** The oldest first. One that is cancelled needs no turn. */
+  /** Starts queued jobs, oldest first. Cancelled jobs bypass the concurrency limit. */
   #startWaiting(): void {
     const busy = [...this.#context.replica.state.volumes.all.values()]
       .map(({ value }) => value)
@@ -105,7 +105,7 @@ class Driver {
     for (const [first, ...others] of Map.groupBy(busy, ({ job }) => job?.id).values()) {
       const kind = first?.job && this.#kinds.get(first.job.kind);
       if (first?.job === undefined || kind === undefined) continue;
-      // The hold of a new volume has stopped nothing.
+      // A hold on a new volume has not stopped any instances, so it is not urgent.
       const isUrgent =
         (first.hold !== undefined && first.isNew !== true) || blockedPairOf(first) !== undefined;
       const mayWait = first.job.cancelledBy === undefined && !isUrgent;
@@ -119,7 +119,7 @@ class Driver {
     return running.length < (this.#kinds.get(kind)?.atOnce ?? 0);
   }
 
-  /** Returns when to look at the volume again. */
+  /** Returns the time at which to check the volume again. */
   async #tend(volume: Volume): Promise<number> {
     const { replica, clock, rng } = this.#context;
     const now = clock.now();
@@ -167,7 +167,7 @@ class Driver {
     const { signal } = this.#term.call;
     let reason: unknown;
     try {
-      // Half of a copy or of an undo would leave volumes that do not fit together.
+      // Copying or rolling back only some of the volumes would leave them inconsistent.
       if (running.volumes.length < (running.job.volumes ?? 1))
         throw new SkepError('Cancelled', 'superseded by another volume operation');
       const tries = (running.job.tries ?? 0) + 1;
@@ -179,7 +179,7 @@ class Driver {
       reason = running.signal.aborted ? running.signal.reason : error;
     }
 
-    // The hold must go, so this waits for a store that is away.
+    // The hold must be released, so keep retrying while the store is unavailable.
     while (!signal.aborted) {
       try {
         await kind.rollBack?.(running);

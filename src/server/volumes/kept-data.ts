@@ -1,4 +1,4 @@
-/** Lists, recovers and deletes the data that containers have left in a `VOLUME` of their image. Only cells know it. */
+/** Lists, recovers and deletes data that containers left in an image `VOLUME`. Only cells track this data. */
 
 import type { KeptAsk, KeptData } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -26,7 +26,7 @@ async function ask(context: ApiContext, cellId: CellId, kept: KeptAsk, call: Cal
 const listKeptData: Handler<'listKeptData'> = async (context, _input, call) => {
   const state = await currentState(context, call.signal);
   const away = awayCells(state).map(({ cellId }) => ({ cellId, why: 'it is down' }));
-  // A presence is written a moment after the container has gone, so it does not say whom to ask.
+  // Presence records lag behind container removal, so query every capable cell.
   const able = [...state.cells.values()].filter(({ value }) => keepsImageData(value));
   const questions = able.map(({ value: { cellId } }) => ({ cellId, params: { action: 'list' } as const }));
   const { answers, silent } = await askCells(context, 'keptData', questions, call.signal, deadlineMs);

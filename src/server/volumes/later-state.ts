@@ -1,4 +1,7 @@
-/** Says that the disks are ahead of a restored store. Until a person chooses, nothing starts on the volume or deletes from it. */
+/**
+ * Reports that the disks are ahead of a restored store. The volume cannot be mounted or deleted from until an operator
+ * resolves this.
+ */
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Volume } from '../../model/volume.ts';

@@ -1,6 +1,6 @@
 /**
- * A restored store may not know the last update of a service, but the data of its volume has seen it. The home's disk
- * says which image wrote last, and the image that the store knew then stays off that data. All of it is pure.
+ * A restored store may predate a service update that has already changed the volume's data. The home cell's disk
+ * records which image wrote last, and these pure functions keep the older image from running on that data.
  */
 
 import type { DiskWriter } from '../../api/volumes/volume-protocol.ts';
@@ -33,7 +33,7 @@ type ContainerName = Pick<LaterWriter, 'lrp' | 'sidecar'>;
 const isSameContainer = (a: ContainerName, b: ContainerName): boolean =>
   a.lrp === b.lrp && a.sidecar === b.sidecar;
 
-/** The image of one container. Undefined: there is no such sidecar, or it does not write to the volume. */
+/** Returns a container's image, or undefined if the sidecar does not exist or does not write to the volume. */
 function imageOn({ name }: Volume, defined: Defined, sidecar: string | undefined): string | undefined {
   if (sidecar === undefined) return imageToRun(defined);
   const container = defined.sidecars?.find((candidate) => candidate.name === sidecar);
@@ -44,13 +44,13 @@ function imageOn({ name }: Volume, defined: Defined, sidecar: string | undefined
   return container && isWritten ? imageToRun(container) : undefined;
 }
 
-/** The entries that still hold. One ends when somebody removes its LRP, or restores other data into the volume. */
+/** The entries that still apply. An entry expires when its LRP is removed or other data is restored into the volume. */
 const laterWritersOf = (state: ClusterState, { laterWriters = [], restored }: Volume): LaterWriter[] =>
   laterWriters.filter(
     ({ lrp, lrpEpoch, at }) => lrpNamed(state, lrp)?.epoch === lrpEpoch && at > (restored?.at ?? 0),
   );
 
-/** The volume with the writers that the restored store has not seen. The same object: there is nothing new. */
+/** Adds writers that are missing from the restored store. Returns the same object if there are none. */
 export function withLaterWriters(
   state: ClusterState,
   volume: Volume,
@@ -107,7 +107,10 @@ function isRecorded(state: ClusterState, volume: Volume, desired: DesiredLrp, wr
   );
 }
 
-/** The definitions that the restored store would start on the volume: its last writer, and the one that the LRP had. */
+/**
+ * The definitions that the restored store would start on the volume: its last recorded writer, and the LRP's definition
+ * at the time of the restore.
+ */
 function restoredDefinitions(
   state: ClusterState,
   volume: Volume,
@@ -121,7 +124,7 @@ function restoredDefinitions(
   return [lastWritten, wanted].flatMap((definition) => definition ?? []);
 }
 
-/** Why an instance with this definition must not write to the volume. Undefined: it may. */
+/** Returns why an instance with this definition must not write to the volume, or undefined if it may. */
 export function olderImageProblem(
   state: ClusterState,
   volume: Volume,
@@ -134,7 +137,7 @@ export function olderImageProblem(
   return later && problemOf(volume, later);
 }
 
-/** The same for a task, which may be like any container. */
+/** Like `olderImageProblem`, but for a task, which may be based on any container. */
 export function olderTaskProblem(
   state: ClusterState,
   volume: Volume,
@@ -169,8 +172,8 @@ export const laterWriterProblems = (state: ClusterState, volume: Volume): Volume
   });
 
 /**
- * Whether an instance waits only for the data that the unknown container of its index holds.
- * @param definition that of the container
+ * Whether an instance is waiting only for data held by an unknown container with the same index.
+ * @param definition the unknown container's definition
  */
 export function waitsForStray(
   state: ClusterState,
@@ -190,7 +193,7 @@ export function waitsForStray(
   if (writtenOnCell(lrp, actual) && (isSame || isChosenAnew(state, lrp))) return true;
   if (volumes.length > 0 && isCreatedAnew(state, lrp)) return true;
 
-  // Without an entry, nobody has compared the images yet.
+  // Without an entry, the images have not been compared yet.
   const isCompared = (volume: Volume) =>
     laterWritersOf(state, volume).some((writer) => writer.lrp === lrp.guid);
   return volumes.some((volume) => isSame || isCompared(volume));
@@ -199,7 +202,9 @@ export function waitsForStray(
 const isCreatedAnew = ({ restored }: ClusterState, { createdAt }: DesiredLrp): boolean =>
   createdAt > (restored?.value.at ?? 0);
 
-/** Whether somebody has created, updated or restarted the LRP since the restore. A new secret chooses no image. */
+/**
+ * Whether a user has created, updated or restarted the LRP since the restore. A secret change is not a choice of image.
+ */
 function isChosenAnew(state: ClusterState, lrp: DesiredLrp): boolean {
   const restoredAt = state.restored?.value.at ?? 0;
   if (isCreatedAnew(state, lrp)) return true;

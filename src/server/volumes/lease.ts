@@ -1,6 +1,6 @@
 /**
- * How a job gets its volumes for itself: a move, a restore, an import, an undo or a switch. The instances run on until
- * every task and every copy of files has ended, and until their next cell is prepared. Only then the hold stops them.
+ * Gives a move, restore, import, undo or switch exclusive access to its volumes. Instances keep running until all tasks
+ * and file copies have finished and their next cell is prepared. Only then does the hold stop them.
  */
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -23,23 +23,23 @@ import type { RunningJob } from './running-job.ts';
 type Job = Pick<RunningJob, 'context' | 'signal' | 'volumes' | 'save' | 'progress'>;
 
 export const workWaitMs = 3_600_000;
-/** The cells give up a transfer that is silent for too long. */
+/** Cells abort a transfer that is idle for too long. */
 const catchUpEveryMs = 300_000;
 const copyLookMs = 1_000;
 const askDeadlineMs = 10_000;
-/** On top of the time that the instances get to stop. */
+/** Added to the instances' stop grace period. */
 const stopWaitMs = 60_000;
 
 interface Lease {
   /** Why the volumes are held. */
   readonly text: string;
-  /** The job fails when one of them is lost. */
+  /** The job fails if any of these cells is lost. */
   readonly cells?: readonly CellId[];
-  /** Runs before each try, so that little is left to do while the instances are away. */
+  /** Runs before each attempt, to minimize the work left during downtime. */
   catchUp?(): Promise<void>;
-  /** What else must end first. */
+  /** Describes any other operation that must finish first. */
   waitsFor?(state: ClusterState): string | undefined;
-  /** Runs just before the hold, and may refuse it. */
+  /** Runs just before the hold, and may throw to prevent it. */
   check?(): void;
 }
 
@@ -77,16 +77,16 @@ export async function takeLease(job: Job, lease: Lease): Promise<number> {
       },
     }));
 
-    // An old copy of the state would not show a task that has just got its place.
+    // Stale state would miss a task that has just been placed.
     await latestState(context, job.signal);
     if (taskOf(replica.state, job) === undefined) return await awaitStop(job, lease).then(() => hold.since);
 
-    // A task came first, so lift the hold and wait for it.
+    // A task won the race, so release the hold and wait for the task.
     await job.save((volume) => ({ ...volume, hold: before.find(({ id }) => id === volume.id)?.hold }));
   }
 }
 
-/** Throws when a cell cannot get what the instances need there after the job. */
+/** Prepares the cells where the instances will start after the job. Throws if that fails. */
 export async function prepareNextStarts(job: Job): Promise<void> {
   const { context, signal } = job;
   const starts = job.volumes.flatMap((volume) => startsAfterJob(context.replica.state, volume));
@@ -102,7 +102,7 @@ export async function prepareNextStarts(job: Job): Promise<void> {
 }
 
 /**
- * Lists what mounts the volumes on present cells. Cells that are away stop their containers when they learn of the new
+ * Lists the workloads that mount the volumes on online cells. Offline cells stop their containers when they see the new
  * epoch.
  */
 export function mounters(state: ClusterState, volumes: readonly Volume[]): Mounter[] {
@@ -125,7 +125,7 @@ function storedWork(state: ClusterState, job: Job, lease: Lease): string | undef
   return task ? `task ${task.guid} to finish` : lease.waitsFor?.(state);
 }
 
-/** What the job waits for before it stops anything. Only the cells know of copies. */
+/** Describes what the job must wait for before stopping anything. Only cells know about file copies in progress. */
 async function workBefore(job: Job, lease: Lease): Promise<string | undefined> {
   const { context, volumes, signal } = job;
   const { state } = context.replica;
@@ -162,7 +162,7 @@ async function awaitStop(job: Job, { cells }: Lease): Promise<void> {
   });
 }
 
-/** Waits until the state meets a condition. False: the time is up. Throws when one of the cells is lost. */
+/** Waits until the state meets a condition. Returns false on timeout, and throws if one of the cells is lost. */
 export async function until(
   job: Job,
   deadlineMs: number,

@@ -26,7 +26,7 @@ import { togetherWith, whyNoTarget, whyOtherOwners } from './targets.ts';
 
 type Move = RunningJob<'move'>;
 
-/** Since when the service is away, and how many instances ran. */
+/** When the downtime started, and how many instances were running. */
 interface Stopped {
   readonly awaySince: number;
   readonly instances: number;
@@ -40,7 +40,7 @@ export const moveKind: JobKind<'move'> = {
     if (move.job.switched === undefined) await copyAndSwitch(move);
     await awaitStart(move);
   },
-  /** What has arrived is deleted, unless the standby copy can use it. */
+  /** Deletes the transferred data unless the standby copy can reuse it. */
   failed(volume) {
     const to = volume.job?.kind === 'move' ? volume.job.to : undefined;
     if (standbyCopyOf(volume)?.cellId === to) return volume;
@@ -48,7 +48,7 @@ export const moveKind: JobKind<'move'> = {
   },
 };
 
-/** Throws unless the cell takes new work and could run all that mounts the volumes. */
+/** Throws unless the cell accepts new workloads and can run everything that mounts the volumes. */
 export function refuseTarget(
   { replica, explainer }: ApiContext,
   volumes: readonly Volume[],
@@ -77,9 +77,9 @@ export function refuseTarget(
 /** Copies the volumes to the new cell, and makes that cell their home. */
 async function copyAndSwitch(move: Move): Promise<void> {
   const { to } = move.job;
-  // The leader before may have died while the instances were stopped.
+  // The previous leader may have died while the instances were stopped.
   await move.save(withoutHold);
-  // So that no long copy is made in vain.
+  // Fail early, before starting a long copy.
   await prepareNextStarts(move);
 
   const parts = new MoveParts(move);
@@ -97,7 +97,7 @@ async function copyAndSwitch(move: Move): Promise<void> {
   }
 }
 
-/** Makes the sets that have arrived the active copies, and lifts the hold. */
+/** Activates the transferred sets and releases the hold. */
 async function switchHome(
   move: Move,
   deliveryOf: (volume: Volume) => Delivery,
@@ -115,7 +115,7 @@ async function switchHome(
   try {
     await move.save(change, (volume) => ({ type: 'volume.moved', message: deliveryOf(volume).message }));
   } catch (error) {
-    // The store may have taken it without an answer. A write that changes nothing shows whether it has.
+    // The write may have committed without a response. A no-op write reveals whether it did.
     await move.save((volume) => ({ ...volume }));
     if (move.job.switched === undefined) throw error;
   }

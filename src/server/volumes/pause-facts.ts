@@ -1,4 +1,4 @@
-/** What the records say about the pause of a standby copy. */
+/** Collects stored information about the pause that a standby sync needs. */
 import type { PauseFacts } from '../../api/volumes/standby-pause.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -6,7 +6,7 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { whyNoTarget, whyOtherOwners } from './targets.ts';
 
-/** @param volumes those that share the pause. Advice names the first one with the smallest limit */
+/** @param volumes the volumes that share the pause. Advice refers to the first one with the smallest limit */
 export function pauseFacts(
   state: ClusterState,
   volumes: readonly [Volume, ...Volume[]],
@@ -18,7 +18,7 @@ export function pauseFacts(
   const bytes = sizes.length === 0 ? undefined : sizes.reduce((sum, size) => sum + size);
   const disk = volume.home && state.cells.get(volume.home)?.value.volumeDisk;
 
-  // A Docker volume stays where it is, and that may be another file system.
+  // An adopted Docker volume stays in place, possibly on a different file system.
   const isAdopted = volumes.some(({ adopted, data }) => adopted?.set === data);
   return {
     volume: volumeText(volumes.find(({ standby }) => standby && standby.pauseLimitMs === limitMs) ?? volume),
@@ -32,7 +32,7 @@ export function pauseFacts(
   };
 }
 
-/** The roomiest other cell that can make snapshots and could take the data. */
+/** Of the other cells that support snapshots and can store the data, returns the one with the most free space. */
 function betterHome(state: ClusterState, volume: Volume, bytes: number): CellId | undefined {
   const mayTake = (cellId: CellId): boolean =>
     cellId !== volume.home &&

@@ -1,4 +1,4 @@
-/** What is wrong with volumes, and what to do about it. */
+/** Detects volume problems and suggests fixes. */
 
 import { type Draft, type FoundProblem, problem, withFewLines } from '../../api/status/problem.ts';
 import type { ProblemCode } from '../../api/status/problem-codes.ts';
@@ -42,16 +42,16 @@ import { standbyProblems } from './standby.ts';
 export const waysNow = (state: ClusterState, volume: Volume, now: Millis): Way[] =>
   waysWithoutHome(state, volume, (at) => `${calmSpan(now - at)} ago`);
 
-/** Whether no instance can reach the active copy: its home is away, or has lost it. */
+/** Whether the active copy is unavailable because its home is down or has lost the data. */
 export function isOutOfReach({ cells }: ClusterState, { home, data }: Volume): boolean {
   if (home === undefined) return false;
   return !cells.has(home) || cells.get(home)?.value.volumeDisk?.missing?.includes(data) === true;
 }
 
-/** `skep host reboot` waits as long for a host. */
+/** Matches how long `skep host reboot` waits for a host. */
 const rebootMs = 15 * 60_000;
 
-/** Its restore has failed, or it had no backup when all hosts were lost. */
+/** Reports a volume whose restore failed, or that had no backup when all hosts were lost. */
 function lostDataProblems(volume: Volume): VolumeProblem[] {
   const { hold, job, backup, ended } = volume;
   const failure = ended?.['restore'];
@@ -79,7 +79,7 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
     const severity = usersOf(state, volume).length > 0 ? 'error' : 'warning';
     const text = `its host ${home} is down`;
     const orderedAt = state.cellSpecs.get(home)?.value.drain?.upkeep?.orderedAt;
-    // Each way without the home loses data.
+    // Suggest waiting, because every option without the home cell loses data.
     if (orderedAt !== undefined && now - orderedAt < rebootMs)
       return [{ severity, text, hint: 'wait for the host to finish rebooting' }];
     const manual = { severity, text, ...advice(...waysNow(state, volume, now)), ...offer } as const;
@@ -131,7 +131,7 @@ function foundProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
   return later === undefined ? [] : [later];
 }
 
-/** It lasts as long as the record of the update that has returned. */
+/** Reported for as long as the record of the rolled-back update exists. */
 function returnProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
   return (volume.writers ?? []).flatMap(({ lrp }) => {
     const rollout = state.rollouts.get(lrp as ProcessGuid)?.value;
@@ -140,7 +140,7 @@ function returnProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
   });
 }
 
-/** A backup that has begun may wait for its turn, or be large. */
+/** A started backup gets more time, because it may be queued or large. */
 const backupLateMs = { waiting: 3_600_000, begun: 6 * 3_600_000 };
 
 function lateBackupProblems(volume: Volume, now: Millis): VolumeProblem[] {
@@ -188,7 +188,7 @@ function drillProblems(volume: Volume): VolumeProblem[] {
   ];
 }
 
-/** The worst first. */
+/** Returns the volume's problems, most severe first. */
 function codedProblems(
   state: ClusterState,
   volume: Volume,
@@ -250,7 +250,7 @@ export function foundProblem(set: Found): VolumeProblem {
 
 const shownMax = 5;
 
-/** For the list of the cluster's problems. */
+/** Returns all volume problems for the cluster's problem list. */
 export function allVolumeProblems(state: ClusterState, now: Millis): FoundProblem[] {
   const problems: FoundProblem[] = [];
   const takeovers: FoundProblem[] = [];
@@ -274,7 +274,7 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
   }
 
   for (const set of foundSets(state)) {
-    // Its hint offers to delete what may be the newest data.
+    // Skip it if the disks are ahead of the store: the hint would suggest deleting what may be the newest data.
     const volume = volumeOf(state, set);
     if (volume !== undefined && laterSet(state, volume) !== undefined) continue;
     const name = volumeText(set);
@@ -291,7 +291,7 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
   return [...takeovers, ...withFewLines(problems, shownMax, more)];
 }
 
-/** A phone shows only this, so it must say what is wrong. */
+/** Phone notifications show only this text, so it must state the problem. */
 const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>> = {
   'volume.conflict': (volume) => `${volume} has conflicting copies`,
   'volume.outside-writer': (volume) => `${volume} has a second writer`,
@@ -313,7 +313,7 @@ const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>
   'volume.standby': (volume) => `standby copy of ${volume} needs attention`,
 };
 
-/** The problem `volume.home` in a few words. The cases are those of `homeProblems`. */
+/** A short summary of the `volume.home` problem. The cases match `homeProblems`. */
 function homeShort(state: ClusterState, volume: Volume): string {
   const { home } = volume;
   if (home === undefined) return 'has no data';
@@ -331,7 +331,7 @@ const draftOf = (code: ProblemCode, name: string, { severity, text, hint, ways }
   ways,
 });
 
-/** An old copy needs nobody at once, so `skep status` has it among its notes. */
+/** Old copies are not urgent, so `skep status` lists them as notes. */
 export function oldCopyNotes(state: ClusterState): string[] {
   const aside = [...state.volumes.all.values()].flatMap(({ value: volume }) =>
     volume.sets

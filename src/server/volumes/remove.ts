@@ -1,4 +1,4 @@
-/** Decides what the removal of a volume, or of one of its sets, deletes. */
+/** Decides what to delete when removing a volume or one of its sets. */
 
 import { withoutJob } from '../../api/volumes/volume-jobs.ts';
 import { inUse, setName } from '../../api/volumes/volume-text.ts';
@@ -18,9 +18,9 @@ import { refuseLaterState } from './later-state.ts';
 import { isOutOfReach } from './problems.ts';
 
 export interface Removal {
-  /** The record afterwards. Undefined: there is none. */
+  /** The updated record, or undefined if none remains. */
   readonly next: Volume | undefined;
-  /** The sets that cells are to delete. */
+  /** The sets that cells should delete. */
   readonly sets: readonly Omit<Discard, 'v' | 'at'>[];
   readonly message: string;
 }
@@ -28,8 +28,8 @@ export interface Removal {
 type Named = Pick<DataSet, 'id' | 'cellId'> & Partial<Pick<DataSet, 'kind'>>;
 
 /**
- * The order to delete a set. Its terms let the cell keep one with later writes or a later name: a cell that is away
- * has not reported them, so the operator was not asked.
+ * Builds a deletion request. Its conditions let the cell keep a set with newer writes or a newer name: an offline cell
+ * could not report those, so the operator has not confirmed losing them.
  */
 const discardOf = (volume: Volume, { id, cellId, kind }: Named) => ({
   id,
@@ -40,8 +40,8 @@ const discardOf = (volume: Volume, { id, cellId, kind }: Named) => ({
 });
 
 /**
- * Plans the removal of a volume with all its sets. Throws when it must stay.
- * @param isLost the operator gives the data up, and its users begin on an empty volume
+ * Plans the removal of a volume and all its sets. Throws if it cannot be removed.
+ * @param isLost the operator abandons the data, and workloads start on an empty volume
  */
 export function volumeRemoval(state: ClusterState, volume: Volume, isLost: boolean): Removal {
   if (isLost) refuseUnlessLost(state, volume);
@@ -79,8 +79,8 @@ function removalText({ home, data, adopted }: Volume, isLost: boolean): string {
 }
 
 /**
- * Plans the removal of one set: a snapshot, an old copy, or one that a cell has found. Throws when it must stay.
- * @param volume undefined: only a cell knows of it
+ * Plans the removal of a snapshot, an old copy or a set found on a cell. Throws if it cannot be removed.
+ * @param volume undefined if the volume exists only on a cell's disk
  */
 export function setRemoval(
   state: ClusterState,
@@ -92,7 +92,7 @@ export function setRemoval(
   if (volume !== undefined) {
     refuseLaterState(state, volume);
     refuseNeededSet(volume, setId);
-    // This throws while a job may read the set, or make it the active copy. A refresh of the standby copy does neither.
+    // Throws while a job may read or activate the set. A standby sync does neither.
     withoutJob(volume);
   }
 

@@ -1,4 +1,4 @@
-/** Gives a volume another name in one transaction. Cells change the labels beside its sets when they hear of it. */
+/** Renames a volume in one transaction. Cells update the labels of its sets when they receive the change. */
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { isSameVolume, volumeText } from '../../model/volume-use.ts';

@@ -1,4 +1,4 @@
-/** Decides what a rename changes. Sets keep their ids and their places, so no byte moves. */
+/** The rules for renaming a volume. Sets keep their IDs and locations, so no data moves. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
@@ -26,7 +26,7 @@ function refuseBusy(volume: Volume): void {
   );
 }
 
-/** Throws unless the volume can leave its name. */
+/** Throws unless the volume can be renamed. */
 export function refuseSource(state: ClusterState, volume: Volume): void {
   const text = volumeText(volume);
   const { driver, hold } = volume;
@@ -63,7 +63,7 @@ export function refuseSource(state: ClusterState, volume: Volume): void {
 }
 
 /**
- * Throws unless the new name is free, or its volume holds nothing. An instance that waits on that one then gets the
+ * Throws unless the new name is unused or belongs to an empty volume. An instance waiting on that volume then gets the
  * data.
  */
 export function refuseTarget(taken: Volume | undefined, volume: Volume): void {
@@ -83,15 +83,15 @@ export function refuseTarget(taken: Volume | undefined, volume: Volume): void {
 }
 
 /**
- * The record under its new name. Its backups keep the name that they had first.
- * @param taken the new volume that had the name
+ * Returns the renamed record. Backups keep their original name.
+ * @param taken the empty volume that had the new name
  */
 export function renamed(volume: Volume, to: VolumeId, taken: Volume | undefined): Volume {
   const { domain, name, backup, suspendedBackup } = volume;
   const settings = backup ?? suspendedBackup;
   const first = volume.backedUpAs ?? (settings && { domain, name });
 
-  // In another application the same service has another LRP.
+  // The same service has a different LRP name in another application.
   const prefix = lrpNameOf(domain, '');
   const runIn = settings?.runIn?.startsWith(prefix)
     ? (lrpNameOf(to.domain, settings.runIn.slice(prefix.length)) as ProcessGuid)

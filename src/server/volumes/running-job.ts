@@ -1,4 +1,7 @@
-/** One job while this leader works on it. Each write needs this leader, and the job still in the records. */
+/**
+ * A job that this leader is running. Each write requires that this server is still the leader and that the records
+ * still have the job.
+ */
 
 import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -9,16 +12,16 @@ import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { type Alongside, changeVolumes, type VolumeChange, type VolumeLine } from './change.ts';
 
-/** Each report of progress is a write to the store. */
+/** Throttled, because each progress report writes to the store. */
 const progressEveryMs = 2_000;
 
 type Change = VolumeChange['change'];
 
 export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
   readonly context: ApiContext;
-  /** Of the leader's term. It outlasts a job that is cancelled. */
+  /** Scoped to the leader's term, so it outlives a cancelled job. */
   readonly call: Call;
-  /** Aborts when the job is cancelled or replaced, and when this server no longer leads. */
+  /** Aborts when the job is cancelled or replaced, or when this server loses leadership. */
   readonly signal: AbortSignal;
   /** As of the last write. */
   volumes: readonly [Volume, ...Volume[]];
@@ -45,7 +48,7 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
     await this.#write(this.volumes, line, checked, alongside);
   }
 
-  /** Tells those who watch. A lost report does not matter. */
+  /** Reports progress on a best-effort basis. */
   progress(text: string, bytes?: number): void {
     const at = this.context.clock.monotonic();
     if (text === this.#told.text && at - this.#told.at < progressEveryMs) return;
@@ -57,13 +60,13 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
     this.save(change).catch(() => undefined);
   }
 
-  /** Makes the last change, ends the job and lifts the hold. With `type` the event log gets the text. */
+  /** Applies the final change, ends the job and releases the hold. If `type` is set, logs `text` as an event. */
   async finish(change: Change, text: string, type?: EventType, alongside?: Alongside): Promise<void> {
     const end = { at: this.context.clock.now(), outcome: 'done', text } as const;
     await this.save((volume) => jobEnded(change(volume), end), type && { type, message: text }, alongside);
   }
 
-  /** Stops the work if the records no longer want it. */
+  /** Aborts the job if the records show that it was cancelled or replaced. */
   look(): void {
     try {
       for (const id of this.volumes) this.#check(volumeOf(this.context.replica.state, id));
@@ -86,7 +89,7 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
         : ({ at, outcome: 'cancelled', text: `${job.cancelledBy} cancelled it` } as const);
     const line = (volume: Volume): VolumeLine | undefined => {
       const { text } = endOf(volume);
-      // A job that is due fails again and again. One line says all.
+      // An automatic job can fail repeatedly, so log the same error only once.
       if (this.job.by === undefined && volume.ended?.[kind]?.text === text) return undefined;
       return { type: 'volume.failed', message: `the ${jobLabels[kind]} was aborted: ${text}` };
     };
@@ -101,7 +104,7 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
     if (volume.job.cancelledBy !== undefined) throw new SkepError('Cancelled', 'it was cancelled');
   }
 
-  /** One after the other, so that they do not conflict. */
+  /** Serializes writes so that they do not conflict. */
   #write(
     ids: readonly Volume[],
     line: VolumeChange['line'],

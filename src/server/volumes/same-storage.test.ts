@@ -16,7 +16,7 @@ const asks = {
 };
 
 test.each(Object.entries(asks))(
-  'two applications ask for one storage at the same moment, and one gets it: %s',
+  'only one of two applications gets the same storage when requests race: %s',
   async (_, ask) => {
     const world = await ApplicationWorld.begin();
     const apps = ['shop', 'blog'];

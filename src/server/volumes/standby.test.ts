@@ -5,7 +5,7 @@ import { wordsOf } from '../../model/capabilities.ts';
 import { standbySchema } from '../../model/volume-standby.ts';
 import { standbyKind, standbyProblems } from './standby.ts';
 
-test('a standby copy that userns-remap prevents says so', () => {
+test('reports when userns-remap prevents a standby copy', () => {
   const volume = buildVolume('data', 'a', { standby: standbySchema.parse({ everyMs: 300_000, since: 0 }) });
   const cells = [volumeCell('a'), volumeCell('b', { remappedTo: '300000:300000' })];
   expect(standbyProblems(buildState({ cells, raw: volumeTexts(volume) }), volume, 0)).toMatchObject([
@@ -16,7 +16,7 @@ test('a standby copy that userns-remap prevents says so', () => {
   ]);
 });
 
-test('a copy that a long pause delays is a problem, until the user accepts that interval', () => {
+test('reports a sync delayed by a long pause until the user accepts the longer interval', () => {
   const cells = ['a', 'b'].map((id) => volumeCell(id, { volumeDisk: { folder: '/v', canSnapshot: false } }));
   const hints = (everyMinutes: number, ageMinutes: number) => {
     const standby = standbySchema.parse({

@@ -29,10 +29,13 @@ import { chooseCell, findGroupHost, mayTake } from './standby-host.ts';
 import { hasSet, togetherWith, whyOtherOwners } from './targets.ts';
 import { CellFault, type LatePause, withTransfer } from './transfer.ts';
 
-/** A cell that restarts gets its copy refreshed when it is back. That is cheaper than a new copy elsewhere. */
+/**
+ * How long to wait for an offline standby cell. Syncing its copy after a restart is cheaper than creating one
+ * elsewhere.
+ */
 export const absenceMs = 120_000;
 
-/** The home has not paused the containers. */
+/** The home cell declined to pause the containers. */
 class PauseDeclined extends SkepError {
   readonly expectedMs: number;
 
@@ -93,11 +96,14 @@ export const standbyKind: JobKind<'copy'> = {
   },
 };
 
-/** The volumes that share a refresh. A takeover needs all of them, as they were at one moment. */
+/** The volumes that sync together. A takeover needs all of them from the same point in time. */
 const copiedTogether = (state: ClusterState, volume: Volume): Volume[] =>
   togetherWith(state, volume).filter(({ standby, isNew }) => standby !== false && isNew !== true);
 
-/** The one whose setting chooses the cell for all. If each had its own way, the copies would never come to rest. */
+/**
+ * The volume whose setting chooses the standby cell for the group. Conflicting settings would otherwise keep moving the
+ * copies.
+ */
 function leadOf(volumes: readonly Volume[]): (Volume & { readonly standby: Standby }) | undefined {
   const all = volumes.flatMap((volume) => (volume.standby ? [{ ...volume, standby: volume.standby }] : []));
   all.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -116,7 +122,7 @@ function hasTarget(state: ClusterState, volume: Volume): boolean {
   return false;
 }
 
-/** Whether the standby copy is intact, of this epoch, within reach, and on a cell where it may stay. */
+/** Whether the standby copy is intact, from the current epoch, reachable and on an acceptable cell. */
 function isInPlace(state: ClusterState, volume: Volume, cell: CellId | undefined): boolean {
   const copy = standbyCopyOf(volume);
   if (copy?.damage !== undefined) return false;
@@ -132,7 +138,7 @@ function predatesDeployment({ applications }: ClusterState, volume: Volume): boo
   return behindMs > 0 && behindMs < (volume.failover?.maxLossMs ?? 0);
 }
 
-/** When the next refresh is due. Undefined: none is wanted, or none is possible now. */
+/** Returns the time of the next sync, or undefined if none is needed or currently possible. */
 function dueAt(
   state: ClusterState,
   volume: Volume,
@@ -151,12 +157,12 @@ function dueAt(
   const cellId = standbyCopyOf(volume)?.cellId;
   if (cellId === undefined || state.cells.has(cellId)) return at;
 
-  // The brain notes the loss a moment later, unless an operator has forgotten the cell.
+  // The brain records the loss shortly afterwards, unless an operator has removed the cell.
   const member = state.roster?.value.cells[cellId];
   return member === undefined ? at : Math.max(at, (member.lostAt ?? Infinity) + absenceMs);
 }
 
-/** Gives the volume of a further instance the setting of the first one. */
+/** Copies the first instance's standby setting to an additional instance's volume. */
 function inheritSetting(state: ClusterState, volume: Volume, now: Millis) {
   if (volume.standby !== undefined) return undefined;
   const first = volumeOf(state, { ...volume, name: volume.name.replace(/\.\d+$/, '.0') });
@@ -165,7 +171,7 @@ function inheritSetting(state: ClusterState, volume: Volume, now: Millis) {
   return { volume: withFailover(withStandby(volume, first.standby, now), first.failover ?? false, now) };
 }
 
-/** Offers the takeover in the event log, once for each loss of the home. */
+/** Logs an event that suggests a takeover, once each time the home is lost. */
 function offerTakeover(state: ClusterState, volume: Volume) {
   const { standby, home } = volume;
   const copy = standbyCopyOf(volume);
@@ -180,7 +186,7 @@ function offerTakeover(state: ClusterState, volume: Volume) {
   };
 }
 
-/** Says in the event log that the home from before a takeover is back with its old copy. */
+/** Logs an event when the previous home comes back online with its old copy after a takeover. */
 function announceOldHome(state: ClusterState, volume: Volume) {
   const set = volume.sets.find(({ isAwaited }) => isAwaited);
   if (set === undefined || !hasSet(state, set)) return undefined;
@@ -198,7 +204,7 @@ function announceOldHome(state: ClusterState, volume: Volume) {
   };
 }
 
-/** Copies the volumes to the standby cell, and replaces their standby copies with what has arrived. */
+/** Syncs the volumes to the standby cell and makes the transferred sets their standby copies. */
 async function refresh(job: RunningJob<'copy'>): Promise<void> {
   const { clock, replica } = job.context;
   const lead = leadOf(job.volumes);
@@ -233,7 +239,8 @@ async function syncTo(
 ): Promise<void> {
   const { standby } = lead;
   const limitMs = limitOf(job.volumes, standby);
-  // A snapshot of a fragmented file is slow, and so is a pass over a busy one. After a failure the other way gets its turn.
+  // Snapshots are slow for fragmented files, and scans are slow for busy ones, so alternate between the two after a
+  // failure.
   const maySnapshot = (standby.failed?.count ?? 0) % 2 === 0;
   const arrival = await withTransfer(
     job,
@@ -261,7 +268,7 @@ async function syncTo(
   );
 }
 
-/** Throws for a refresh whose pause would have been too long, or has run out. It records a pause that has run out. */
+/** Fails a sync whose pause would exceed the limit or has timed out. A timed-out pause is recorded. */
 async function failForPause(
   job: RunningJob<'copy'>,
   { lateMs, expectedMs }: LatePause,
@@ -271,7 +278,7 @@ async function failForPause(
   const { clock, replica } = job.context;
   const facts = pauseFacts(replica.state, job.volumes, limitMs);
   if (expectedMs !== undefined) {
-    // This try did without the snapshot that the next one may use, so it is no reason for a long rest.
+    // This attempt used no snapshot but the next one may, so avoid a long backoff.
     if (!maySnapshot && facts.canSnapshot === true)
       throw new SkepError('Timeout', `without a snapshot, ${declinedText(expectedMs, limitMs)}`);
     throw new PauseDeclined(facts, Math.round(expectedMs));
@@ -288,7 +295,10 @@ function copyStatus(copy: DataSet | undefined, now: Millis): string {
   return copy.damage ? `its ${damageText(copy)}` : `its standby copy is ${calmSpan(now - copy.at)} old`;
 }
 
-/** A copy that is missing, damaged, out of reach or older than promised. A lost home is another problem, and the worse one. */
+/**
+ * Reports a standby copy that is missing, damaged, unreachable or stale. A lost home is reported separately as a more
+ * severe problem.
+ */
 export function standbyProblems(state: ClusterState, volume: Volume, now: Millis): VolumeView['problems'] {
   const { standby, home, isNew } = volume;
   if (!standby || volume.mirror || home === undefined || isNew === true || !state.cells.has(home)) return [];
@@ -331,7 +341,7 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
   return late === undefined ? [] : warn(stands + late.why, ...late.ways);
 }
 
-/** The ways on from a pause are made anew, because the cells may have changed since the try. */
+/** Recomputes the pause advice, because the cells may have changed since the attempt. */
 function failure(
   state: ClusterState,
   volume: Volume,
@@ -343,17 +353,17 @@ function failure(
   const { expectedMs, limitMs } = facts;
   if (expectedMs !== undefined)
     return { why: declinedText(expectedMs, limitMs), ways: pauseAdvice(facts).ways };
-  // The record keeps a pause that ran out, also when a later try has failed for another reason.
+  // The record keeps a timed-out pause even if a later attempt failed for another reason.
   if (standby.pause?.ranOut === true && (lastError === undefined || standby.failed?.ranOut === true))
     return { why: ranOutText(limitMs), ways: pauseAdvice(facts).ways };
   const command = ['volume', 'standby', volumeText(volume), '--now'];
   return { why: lastError ?? 'the last attempt failed', ways: [{ text: 'try again', command }] };
 }
 
-/** A refresh gets some time to begin, and more to end. */
+/** Grace periods for a sync to start and to finish. */
 export const graceMs = { waiting: 60_000, begun: 300_000 };
 
-/** It counts from the interval that the user has asked for, also while Skep spares the service another pause. */
+/** Measures lateness against the configured interval, even while Skep is delaying syncs to avoid another pause. */
 function lateness(volume: Volume, standby: Standby, now: Millis) {
   const { everyMs, since, pause } = standby;
   const copy = standbyCopyOf(volume);

@@ -1,4 +1,4 @@
-/** Asks all cells about Docker's own volumes. */
+/** Queries all cells for Docker's own volumes. */
 
 import { type Survey } from '../../api/applications/foreign-shapes.ts';
 import type { QuestionParams } from '../../api/cells/cell-questions.ts';
@@ -8,7 +8,7 @@ import type { ApiContext } from '../context.ts';
 
 const deadlineMs = 15_000;
 
-/** A cell that is away counts as silent, until somebody forgets it. */
+/** An offline cell is reported as unresponsive until it is removed from the cluster. */
 export async function surveyCells(
   context: ApiContext,
   request: QuestionParams<'engineSurvey'>,

@@ -1,4 +1,4 @@
-/** Makes the standby copy of a volume the active copy, because its home is lost. */
+/** Promotes a volume's standby copy to the active copy when its home is lost. */
 
 import { isSameGroup, maySwitch } from '../../api/failover/rules.ts';
 import { atText } from '../../api/moments.ts';
@@ -33,7 +33,7 @@ interface Pair {
   readonly copy: DataSet;
 }
 
-/** Plans the takeover of a volume, and of those that are mounted with it. Throws when there can be none. */
+/** Plans the takeover of a volume and those mounted with it. Throws if a takeover is not possible. */
 function planTakeover({ replica: { state }, explainer }: ApiContext, id: VolumeId) {
   const volume = existingVolume(state, id);
   const text = volumeText(volume);
@@ -82,8 +82,8 @@ function planTakeover({ replica: { state }, explainer }: ApiContext, id: VolumeI
 }
 
 /**
- * Returns the standby copy of a volume. Throws when it has none within reach.
- * @param named the volume that the operator has named
+ * Returns a volume's standby copy. Throws if it is missing or unreachable.
+ * @param named the volume that the operator specified
  */
 function requireCopy(state: ClusterState, volume: Volume, named: Volume): DataSet {
   const text = volumeText(volume);
@@ -134,7 +134,7 @@ function olderDataWarning({ volume, copy }: Pair): string[] {
   ];
 }
 
-/** Warns about copies of different times. They were made one by one, before something mounted the volumes together. */
+/** Warns about copies from different times, which were synced separately before the volumes were mounted together. */
 function mixedTimesWarning(pairs: readonly Pair[]): string[] {
   if (new Set(pairs.map(({ copy }) => copy.at)).size <= 1) return [];
   const names = pairs.map(({ volume }) => volumeText(volume)).join(', ');
@@ -143,9 +143,7 @@ function mixedTimesWarning(pairs: readonly Pair[]): string[] {
   ];
 }
 
-/**
- * Fills in an unknown time of the loss. A cell that the brain has not marked, or that was forgotten, is lost by now.
- */
+/** Defaults the time of the loss to now, for a cell that was removed or that the brain has not yet marked as lost. */
 const dated = (takeover: Takeover, now: number): Takeover =>
   takeover.lostAt === 0 ? { ...takeover, lostAt: now } : takeover;
 
@@ -175,7 +173,7 @@ const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body
 
   await changeVolumes(context, call, volumes, {
     change(volume) {
-      // This throws if the home has returned while the cell was asked.
+      // Throws if the home came back online while the copies were being confirmed.
       const current = planTakeover(context, params).takeover;
       if (current.isEngineDown || takeover.isEngineDown) requireBlock(volume, blockedPairs.get(volume.id));
       return switchToCopy(volume, requirePlannedCopy(volume, pairs, params), lostAt, now);

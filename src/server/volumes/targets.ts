@@ -1,4 +1,4 @@
-/** What must be true of a cell that is to hold a volume. */
+/** The requirements for a cell to store a volume. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -11,7 +11,7 @@ import { usersOf, volumesOn } from '../../store/core/volumes.ts';
 
 export { mountSetOf as togetherWith } from '../../store/core/recovery-groups.ts';
 
-/** Why the cell cannot receive a copy, as in "cell b is away". Undefined: it can. */
+/** Returns why the cell cannot receive a copy, such as "is down", or undefined if it can. */
 export function whyNoTarget({ cells, cellSpecs }: ClusterState, cellId: CellId): string | undefined {
   const presence = cells.get(cellId)?.value;
   if (presence === undefined) return 'is down';
@@ -21,7 +21,10 @@ export function whyNoTarget({ cells, cellSpecs }: ClusterState, cellId: CellId):
   return problem === undefined ? undefined : `cannot use its disk: ${problem}`;
 }
 
-/** Why the files of the volume would have other owners in the containers of that cell. A home that is away says nothing. */
+/**
+ * Returns why the volume's files would have different owners in containers on that cell. Skipped if the home is
+ * offline.
+ */
 export function whyOtherOwners(
   { cells }: ClusterState,
   { home }: Volume,
@@ -33,13 +36,13 @@ export function whyOtherOwners(
   return `file ownership would be wrong: Docker's userns-remap maps container root to ${rootOn(from)}, but to ${rootOn(to)}`;
 }
 
-/** Whether the cell is there, and does not say that the set is missing. */
+/** Whether the cell is online with a working disk and does not report the set as missing. */
 export function hasSet({ cells }: ClusterState, { cellId, id }: { cellId: CellId; id: string }): boolean {
   const disk = cells.get(cellId)?.value.volumeDisk;
   return disk !== undefined && disk.problem === undefined && disk.missing?.includes(id) !== true;
 }
 
-/** The LRP on every cell that binds the volume to its cell, if there is one. */
+/** Returns the `everyCell` LRP that ties the volume to its cell, if any. */
 export const everyCellUser = (state: ClusterState, volume: Volume): string | undefined =>
   usersOf(state, volume).find(({ guid }) => (state.everyCellLrps as ReadonlySet<string>).has(guid))?.guid;
 

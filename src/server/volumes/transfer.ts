@@ -1,4 +1,7 @@
-/** Copies the volumes of a job from their home to another cell. The bytes pass through this server unless the cells reach each other. */
+/**
+ * Copies a job's volumes from their home to another cell. Data is relayed through this server unless the cells can
+ * connect directly.
+ */
 
 import type { ReceiveAsk, SendAsk } from '../../api/volumes/copy-asks.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
@@ -13,7 +16,7 @@ import type { Spare } from '../../model/volume-standby.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { RunningJob } from './running-job.ts';
 
-/** It is known which of the two cells has failed. */
+/** A failure attributed to one of the two cells. */
 export class CellFault extends SkepError {
   readonly cellId: CellId;
 
@@ -31,9 +34,9 @@ export interface Route {
   readonly from: CellId;
   readonly to: CellId;
   readonly maySnapshot: boolean;
-  /** No service waits for the comparison. */
+  /** Set for a standby sync, where no service is waiting for the comparison. */
   readonly isStandby?: boolean;
-  /** The receiver gets them before anything else. */
+  /** Images that the receiver fetches first. */
   readonly images: readonly string[];
   /** Receives each volume as a set of another volume, which starts empty. */
   readonly into?: readonly Pick<
@@ -45,15 +48,15 @@ export interface Route {
 }
 
 export interface Arrival {
-  /** 0: no container ran. */
+  /** 0 if no container was running. */
   readonly pausedMs: number;
-  /** The complete set that the receiver has of a volume. */
+  /** The receiver's complete set for a volume. */
   setOf(volume: Volume): Omit<DataSet, 'kind'>;
   /** How many of the files sampled from the previous standby copy are gone. */
   missingSamplesOf(volume: Volume): number;
 }
 
-/** The pause reached its limit, or the home did not pause because it expected that. */
+/** The pause reached its limit, or the home declined to pause because it expected to exceed the limit. */
 export interface LatePause {
   readonly lateMs: number | undefined;
   readonly expectedMs?: number | undefined;
@@ -62,13 +65,13 @@ export interface LatePause {
 type Job = Pick<RunningJob, 'context' | 'signal' | 'volumes' | 'save' | 'progress'>;
 
 const setIdLength = 16;
-/** A cell that returns is present as soon as one server hears it. Its link to this server may come seconds later. */
+/** A returning cell is online as soon as it reaches any server. It may connect to this server a few seconds later. */
 const linkWaitMs = 10_000;
 const linkRetryMs = 250;
 
 /**
- * Opens a transfer for the work, and closes it afterwards. The new sets are spares in the records from the beginning,
- * so none is ever left unnamed on a disk.
+ * Opens a transfer, runs `work` and closes the transfer. New sets are recorded as spares up front, so none is ever
+ * orphaned on disk.
  */
 export async function withTransfer<T>(
   job: Job,
@@ -88,7 +91,7 @@ export async function withTransfer<T>(
   }
 }
 
-/** Describes a new set for the receiver, with what it may begin from: its spares, or else its newest set. */
+/** Describes a new set to the receiver, including the data it can start from: its spares, or else its newest set. */
 function describeNewSet(volume: Volume, id: string, to: CellId, bytes: number): ReceiveAsk['sets'][number] {
   const { id: volumeId, domain, name, epoch } = volume;
   const spares = (volume.spares ?? []).filter(({ cellId }) => cellId === to).map((spare) => spare.id);
@@ -106,7 +109,7 @@ function describeNewSet(volume: Volume, id: string, to: CellId, bytes: number): 
   };
 }
 
-/** The time before which a set or a spare holds every change of the active copy. 0: that is not known. */
+/** The time up to which a set or spare has every change to the active copy, or 0 if unknown. */
 function completeUntil({ sets, spares = [], data }: Volume, setId: string | undefined): number {
   const { baseline } = [...sets, ...spares].find(({ id }) => id === setId) ?? {};
   return baseline?.data === data ? baseline.at : 0;
@@ -115,7 +118,7 @@ function completeUntil({ sets, spares = [], data }: Volume, setId: string | unde
 export class Transfer {
   readonly #job: Job;
   readonly #route: Route;
-  /** As they were at the beginning, each with the id of its new set. */
+  /** The volumes as of the start of the transfer, each with the ID of its new set. */
   readonly #sets: readonly { readonly volume: Volume; readonly id: string }[];
   readonly #wires = new Map<CellId, CopyWire>();
   /** Resolves when the receiver is done, and rejects when it fails. */
@@ -148,12 +151,12 @@ export class Transfer {
     await this.#ask(to, { action: 'receive', sets, images: [...images], isStandby, listenAt: address });
     const ready = await this.#with(to, (wire) => wire.receive('ready'));
 
-    // The receiver has begun the new sets, so its earlier spares are given up.
+    // The receiver has created the new sets, so drop its earlier spares.
     await this.#changeSpares((spares, id) =>
       spares.filter((spare) => spare.cellId !== to || spare.id === id),
     );
 
-    // An older cell would miss a replaced directory, or a copy that somebody has changed. So all content is compared.
+    // Older cells would miss a replaced directory or an externally modified copy, so compare all content for them.
     const { state } = this.#job.context.replica;
     const mayContinue = cellProves(state, from) && cellProves(state, to);
     const targets = this.#sets.map(({ volume }, place) => {
@@ -173,9 +176,8 @@ export class Transfer {
   }
 
   /**
-   * Copies the rest, and waits until it is on the disk of the receiver.
-   *
-   * @param pauseLimitMs absent: the containers have stopped
+   * Copies the remaining changes and waits until they are on the receiver's disk.
+   * @param pauseLimitMs omit if the containers have stopped
    */
   async last(pauseLimitMs?: number): Promise<Arrival | LatePause> {
     const { to } = this.#route;
@@ -252,7 +254,7 @@ export class Transfer {
     }
   }
 
-  /** A receiver that has left may have said why. */
+  /** If sending fails, prefers the error that the receiver reported before disconnecting. */
   #toReceiver(message: CopyMessage | Uint8Array): Promise<void> {
     return this.#with(this.#route.to, (wire) => wire.send(message)).catch(async (error: unknown) => {
       await this.#received;
@@ -260,7 +262,10 @@ export class Transfer {
     });
   }
 
-  /** Passes on what the sender has for the receiver, until it answers. Only the server can say `complete`. */
+  /**
+   * Sends a command to the sender and relays its data to the receiver until it responds. Only the server can send
+   * `complete`.
+   */
   async #order<K extends CopyMessage['kind']>(
     order: CopyMessage,
     answers: readonly K[],
@@ -298,7 +303,7 @@ export class Transfer {
         return next instanceof Uint8Array ? next : oneOf(next, ['end', 'flushed', 'done']);
       });
       if (!(message instanceof Uint8Array) && message.kind === 'done') return message.sets;
-      // Whoever reads from the sender learns why it has left.
+      // Ignore send errors: the code reading from the sender reports why it disconnected.
       await this.#with(from, (wire) => wire.send(message)).catch(() => undefined);
     }
   }

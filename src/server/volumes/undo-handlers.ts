@@ -1,4 +1,4 @@
-/** Begins the undo of an update, and lets an operator choose the active copy. */
+/** Handlers that undo an update and let an operator choose the active copy. */
 
 import type { SetRow } from '../../api/volumes/undo-routes.ts';
 import { withJob, withoutJob } from '../../api/volumes/volume-jobs.ts';
@@ -73,7 +73,7 @@ const listVolumeSets: Handler<'listVolumeSets'> = async (context, { params }, ca
   };
 };
 
-/** Lists the sets of a volume. What a cell has found replaces the row of the record, which is older than the disk. */
+/** Lists a volume's sets. Sets found on a cell override the record's entries, because the disk is more recent. */
 function setRows(state: ClusterState, id: VolumeId, now: number): SetRow[] {
   const volume = volumeOf(state, id);
   const found = foundSets(state, id);
@@ -116,7 +116,10 @@ function foundText({ cellId, folder, hasCounted, replacedIn, at }: Found, now: n
   return `${what}${at === undefined ? '' : ` ${spanOf(now - at)} ago`}, on ${cellId} in ${folder}`;
 }
 
-/** Makes a set the active copy. A job switches to a set of this volume. One of an earlier volume is taken at once. */
+/**
+ * Makes a set the active copy. A set of this volume needs a switch job; a set of an earlier volume is adopted
+ * immediately.
+ */
 const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, call) => {
   const state = await currentState(context, call.signal);
   refuseOlderHosts(state, capabilities.volumes);
@@ -138,7 +141,7 @@ const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, 
       return { puts: [put(key, withJob(volume, job))], result: { job: job.id } };
     }
 
-    // Nothing has run on a new volume, so nothing must stop.
+    // Nothing has run on a new volume, so there is nothing to stop.
     refuseOverwrite(subject, volume, set);
     const data = { id: volumeId, home: set.cellId, epoch: leastEpoch, data: set.id, sets: [] };
     const next: Volume = { v: 1, ...params, createdAt: now, ...settingsToKeep(volume), ...data };
@@ -151,7 +154,7 @@ const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, 
   return result;
 };
 
-/** Finds the id of the volume that a set belongs to, and the first epoch above all that its found sets have seen. */
+/** Returns the ID of the set's volume, and an epoch higher than any in that volume's found sets. */
 function findOwner(state: ClusterState, id: VolumeId, set: SetRow): { volumeId: string; leastEpoch: number } {
   const found = foundSets(state, id);
   const volumeId =
@@ -160,7 +163,7 @@ function findOwner(state: ClusterState, id: VolumeId, set: SetRow): { volumeId: 
   return { volumeId, leastEpoch: 1 + Math.max(0, ...epochs) };
 }
 
-/** Throws unless a cell has found the set, and today's volume of that name holds nothing. */
+/** Throws unless the set was found on a cell and the current volume with that name is empty. */
 function refuseOverwrite(subject: string, volume: Volume | undefined, set: SetRow): void {
   if (set.kind === 'found' && (volume === undefined || volume.isNew === true)) return;
   const message = `${set.id} belongs to an earlier volume named ${subject}, and the current volume has its own data`;
@@ -169,7 +172,7 @@ function refuseOverwrite(subject: string, volume: Volume | undefined, set: SetRo
   });
 }
 
-/** What stays of a new volume when it gets data. Throws while it is busy. */
+/** The settings that a new volume keeps when it receives data. Throws if the volume is busy. */
 function settingsToKeep(volume: Volume | undefined): Partial<Volume> {
   if (volume === undefined) return {};
   const { isNew: _made, startsEmpty: _chosen, ...settings } = withoutJob(volume);

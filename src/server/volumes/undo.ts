@@ -28,7 +28,7 @@ const askDeadlineMs = 60_000;
 
 type Job = RunningJob<'undo'> | RunningJob<'switch'>;
 
-/** Returns an LRP to an earlier definition, and its volumes to their snapshots. */
+/** Rolls an LRP back to an earlier definition, and its volumes back to their snapshots. */
 export const undoKind: JobKind<'undo'> = {
   atOnce: 16,
   async run(undo) {
@@ -75,7 +75,7 @@ export const switchKind: JobKind<'switch'> = {
     const [old] = job.volumes;
     await requireReady(job, old, set, false);
 
-    // After a restore of the store, the disk may know that the active copy was replaced long ago.
+    // After a store restore, the disk may show that the active copy was replaced long ago.
     const onDisks = foundSets(job.context.replica.state, old);
     const label = onDisks.find(({ id }) => id === old.data);
     const writtenUntil = label?.replacedIn === undefined ? stoppedAt : (label.at ?? stoppedAt);
@@ -92,12 +92,16 @@ export const switchKind: JobKind<'switch'> = {
   },
 };
 
-/** Keeps the set that the record names. A restored store may name the right one, but in an old epoch or as not made. */
+/**
+ * Keeps the recorded set active. A restored store may reference the right set, but with an old epoch or marked as new.
+ */
 function confirmActiveCopy(volume: Volume, home: CellId, writtenUntil: number, stoppedAt: number): Volume {
   return { ...volume, isNew: undefined, home, gaps: gapsAfter(volume, writtenUntil, stoppedAt) };
 }
 
-/** The snapshot to which the job returns the volume. Undefined: it needs none. Throws when the record has lost it. */
+/**
+ * Returns the snapshot to roll back to, or undefined if the volume needs none. Throws if it is no longer in the record.
+ */
 function snapshotOf({ job, sets, ...volume }: Volume) {
   const id = job?.kind === 'undo' ? job.snapshot : undefined;
   const set = sets.find((set) => set.id === id);
@@ -108,14 +112,14 @@ function snapshotOf({ job, sets, ...volume }: Volume) {
   );
 }
 
-/** Switches to a set, and lets both the new and the old copy keep their sizes. */
+/** Switches to a set, preserving the sizes of both the new and the old copy. */
 function switchWithSizes(volume: Volume, set: JobOf<'switch'>['set'], stoppedAt: number): Volume {
   const next = switchData(volume, set, stoppedAt);
   const sets = next.sets.map((set) => (set.id === volume.data ? { ...set, bytes: volume.bytes } : set));
   return { ...next, sets, bytes: volume.sets.find(({ id }) => id === set.id)?.bytes };
 }
 
-/** Stops all that mounts the volumes. Returns the time at which the last one had stopped. */
+/** Stops everything that mounts the volumes. Returns the time by which all of it had stopped. */
 const stopUsers = (job: Job, text: string): Promise<number> =>
   takeLease(job, { text }).then(() => job.context.clock.now());
 
@@ -138,7 +142,7 @@ async function requireIntact(job: Job, volume: Volume, set: DataSet): Promise<vo
   });
 }
 
-/** Throws unless the cell says that the set is ready on its disk. */
+/** Throws unless the cell confirms that the set is ready on its disk. */
 async function requireReady(
   job: Job,
   { id: volumeId }: Volume,
@@ -155,14 +159,17 @@ async function retryAsk<T>({ context, signal }: Job, ask: () => Promise<T>): Pro
     try {
       return await ask();
     } catch (error) {
-      // A new leader may not have the link of the cell yet.
+      // The cell may not have connected to a new leader yet.
       const mayPass = error instanceof SkepError && error.retryable;
       if (!mayPass || context.clock.monotonic() >= giveUpAt) throw error;
     }
   }
 }
 
-/** What the undo writes about its LRP. An update in progress ends, and crashed instances need not wait for their turn. */
+/**
+ * The LRP changes that commit with the undo. Ends any update in progress and lets crashed instances restart without
+ * backoff.
+ */
 function rollBackLrp({ context, job, signal }: RunningJob<'undo'>): Alongside {
   const { lrp: guid, lrpEpoch, from, to } = job;
   const slots = [...(context.replica.state.actual.get(guid)?.values() ?? [])];

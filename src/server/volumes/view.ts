@@ -1,4 +1,4 @@
-/** What people see of a volume. */
+/** Builds the user-facing view of a volume. */
 
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { instanceName, type Millis } from '../../model/ids.ts';

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { buildDb, volumeWorld } from '../../../test/kit/volumes/volume-world.ts';
 
-test('the cell makes no snapshot for a waived definition, and one for the next', async () => {
+test('skips the snapshot for a --no-snapshot definition, and takes one for the next', async () => {
   const world = await volumeWorld();
   await world.putVolume({ isNew: true });
   for (const change of [{ generation: 1 }, { generation: 2, noSnapshotFor: 2 }, { generation: 3 }]) {

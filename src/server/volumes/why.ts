@@ -1,4 +1,4 @@
-/** What volumes add to the answer of `skep why`. */
+/** Volume details for `skep why`. */
 
 import { mirrorText } from '../../api/mirror/text.ts';
 import { atText } from '../../api/moments.ts';
@@ -14,7 +14,7 @@ import { volumeOf } from '../../store/core/volumes.ts';
 import { waitAdvice } from '../outages/progress.ts';
 import { waysNow } from './problems.ts';
 
-/** Which homes tie the LRP down. Empty: none. */
+/** Describes how volumes restrict the LRP's placement. Empty if they do not. */
 export function homesText(state: ClusterState, guid: string): string {
   const lrp = state.desired.get(guid as ProcessGuid)?.value;
   const uses = lrp === undefined || lrp.removedAt !== undefined ? [] : volumesOf(lrp);
@@ -37,7 +37,7 @@ export function homesText(state: ClusterState, guid: string): string {
     : '';
 }
 
-/** A record cannot hold the age of a copy, so the hints about a home that is away are made now. */
+/** Builds the hints about an offline home at request time, because they include the age of a copy. */
 export function withAges(state: ClusterState, why: Why, now: Millis): Why {
   const hintOf = (refusal: Refusal | undefined): { hint?: string } => {
     const { code, wanted: [text = ''] = [] } = refusal?.cause ?? {};

@@ -1,11 +1,11 @@
-/** Which policies of autoscaling an LRP can have. Changes and their plans ask the same. */
+/** Validates autoscaling policies, for both changes and plans. */
 import { SkepError } from '../../base/core/errors.ts';
 import { upAbove, withinRange } from '../../model/autoscale.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 
 /**
- * Throws `InvalidRequest` when the policy cannot work.
- * @param lrp as it would be
+ * Throws `InvalidRequest` if the policy is invalid.
+ * @param lrp the LRP after the change
  */
 export function refuseAutoscale({ guid, autoscale, everyCell, instances, cpuMilli }: DesiredLrp): void {
   if (autoscale === undefined) return;

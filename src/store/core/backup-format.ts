@@ -1,12 +1,9 @@
 /**
- * What a backup file is, as data: a line that names the format, a line of JSON (the header), the compressed
- * records, and a line of JSON (the trailer) with a checksum over everything before it and over itself. Used by
- * backup-writer.ts, backup-file.ts and whoever lists or restores. docs/reference/backups.md tells operators of it.
- *
- *     SKEP-BACKUP 1
- *     {"clusterId":…,"revision":…}
- *     compressed lines, one a record: ["key","value"] or ["key","value",1] for one that was under a lease
- *     {"records":…,"sha256":…}
+ * The backup file format, documented in docs/reference/backups.md:
+ * 1. The magic line, `SKEP-BACKUP 1`.
+ * 2. A JSON header line: `{"clusterId":…,"revision":…}`.
+ * 3. Compressed records, one per line: `["key","value"]`, or `["key","value",1]` if leased.
+ * 4. A JSON trailer line, `{"records":…,"sha256":…}`, whose checksum covers the whole file.
  */
 import { z } from 'zod';
 import { decode } from './codec.ts';
@@ -36,7 +33,7 @@ export const backupTrailerSchema = z.object({
   records: count,
   /** Records by kind, such as `desired`, `actual`, `event`. */
   counts: z.record(z.string(), count),
-  /** Records with a lease that are useless later, by kind: the leader and domains that expire. */
+  /** Counts of omitted leased records by kind: the leader and expiring domains. */
   leftOut: z.record(z.string(), count),
   /** Bytes between the header line and the trailer line, without the line break before the trailer. */
   bodyBytes: count,
@@ -46,7 +43,7 @@ export const backupTrailerSchema = z.object({
 export type BackupTrailer = Readonly<z.infer<typeof backupTrailerSchema>>;
 export type UnsignedTrailer = Omit<BackupTrailer, 'sha256'>;
 
-/** Stands in place of the trailer when the server could not finish the backup. Such a file is useless. */
+/** Replaces the trailer if the server could not finish the backup. Such a file cannot be restored. */
 export const backupFailureSchema = z.object({ failed: z.string() });
 
 /** The text of the trailer that goes into the checksum. The order of the fields is fixed. */
@@ -70,7 +67,7 @@ const lineSchema = z.union([
   z.tuple([z.string(), z.string(), z.literal(1)]),
 ]);
 
-/** The record of a line. Undefined when the line is not a record. */
+/** Parses one line of the body. Returns undefined if it is not a record. */
 export function parseRecordLine(line: string): BackupRecord | undefined {
   let json: unknown;
   try {
@@ -92,8 +89,8 @@ export function kindOf(key: string): string {
 }
 
 /**
- * Whether a record belongs in a backup. A record with a lease only says that somebody was alive at that moment, so it
- * is left out. Cell presences are kept and marked: a restore then knows which cells were there and waits for them.
+ * Leased records only indicate liveness, so backups omit them. Cell presences are the exception, so that a restore
+ * knows which cells to wait for.
  */
 export function belongsInBackup({ key, leased }: BackupRecord): boolean {
   const kind = kindOf(key);

@@ -5,7 +5,7 @@ const hourMs = 60 * 60_000;
 const policy = { everyMs: hourMs, newest: 24, days: 7 };
 const start = Date.UTC(2026, 0, 1);
 
-/** Hourly backups and their removal, as the keeper does it. */
+/** Simulates the keeper's hourly backups and pruning. */
 function keptAfter(hours: number): number[] {
   let kept: { name: string; at: number }[] = [];
   for (let hour = 0; hour < hours; hour++) {
@@ -17,7 +17,7 @@ function keptAfter(hours: number): number[] {
   return kept.map(({ at }) => (at - start) / hourMs);
 }
 
-test('the newest 24 and the last of each of seven days stay', () => {
+test('retains the latest 24 backups and the last of each of seven days', () => {
   const hours = keptAfter(20 * 24);
   const last = 20 * 24 - 1;
   expect(hours.slice(-24)).toEqual(Array.from({ length: 24 }, (_, n) => last - 23 + n));
@@ -25,14 +25,14 @@ test('the newest 24 and the last of each of seven days stay', () => {
   expect(older).toEqual([6, 5, 4, 3, 2, 1].map((days) => last - days * 24));
 });
 
-test('what is much too old goes, the newest never', () => {
+test('prunes very old backups, but never the latest', () => {
   const old = { name: 'a', at: start };
   const older = { name: 'b', at: start - 1 };
   const later = start + 60 * 24 * hourMs;
   expect(outdatedBackups([old, older], policy, later)).toEqual(['b']);
 });
 
-test('one a period, at a minute of the server itself', () => {
+test('schedules one backup per period, at a different minute for each server', () => {
   const minutes = ['host-a', 'host-b', 'host-c'].map((server) => {
     const at = nextBackupAt(start + 1, policy, server);
     expect(nextBackupAt(at, policy, server)).toBe(at + hourMs);
@@ -43,7 +43,7 @@ test('one a period, at a minute of the server itself', () => {
   expect(nextBackupAt(undefined, policy, 'host-a')).toBe(0);
 });
 
-test('names tell time and revision, and nothing else is one', () => {
+test('names backups by time and revision, and rejects other names', () => {
   expect(backupName(Date.UTC(2026, 10, 21, 22, 40), 1234)).toBe('2026-11-21T224000Z-r1234.skep-backup');
   expect(isBackupName('2026-11-21T224000Z-r1234.skep-backup')).toBe(true);
   for (const name of [

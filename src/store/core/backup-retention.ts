@@ -1,11 +1,11 @@
 /**
- * Decides when a server makes a backup and which backups it keeps. Each server has its own moment in every period,
- * which follows from its name, so that not all servers read the store at once.
+ * Backup scheduling and retention for a server. Each server derives an offset from its name, so that they do not all
+ * read the store at once.
  */
 import { shareOf } from '../../base/core/share.ts';
 
 export interface BackupPolicy {
-  /** The length of the period. One backup is made in each. 0: no automatic backups. */
+  /** Backup interval, or 0 to disable automatic backups. */
   readonly everyMs: number;
   /** How many of the newest backups are kept. */
   readonly newest: number;
@@ -46,8 +46,8 @@ export function outdatedBackups(
 }
 
 /**
- * When the next backup is due: in this server's first period without one. In the past when one was missed.
- * @param lastAt when the newest was made; undefined: there is none
+ * Returns when the next backup is due, which is in the past if one was missed.
+ * @param lastAt the time of the latest backup, if any
  */
 export function nextBackupAt(
   lastAt: number | undefined,

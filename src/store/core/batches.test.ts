@@ -11,7 +11,7 @@ const put = (key: string, value = '', compare: string[] = []): Mutation => ({
 });
 const sizes = (batches: readonly Batch[]): number[] => batches.map((batch) => batch.mutations.length);
 
-test('cuts by count', () => {
+test('splits batches by item count', () => {
   const mutations = Array.from({ length: 25 }, (_, index) => put(`k${index}`));
   const batches = inBatches(mutations, { ...wide, maxItems: 10 });
   expect(sizes(batches)).toEqual([10, 10, 5]);
@@ -19,13 +19,13 @@ test('cuts by count', () => {
   expect(batches.some((batch) => batch.waits)).toBe(false);
 });
 
-test('cuts by bytes; one over the limit goes alone', () => {
+test('splits batches by size, and sends an oversized mutation alone', () => {
   const small = (index: number): Mutation => put(`k${index}`, 'x'.repeat(300));
   const mutations = [small(1), small(2), put('huge', 'x'.repeat(5_000)), small(3), small(4), small(5)];
   expect(sizes(inBatches(mutations, { ...wide, maxBytes: 1_000 }))).toEqual([2, 1, 2, 1]);
 });
 
-test('what compares or writes what an earlier one writes waits for it', () => {
+test('a mutation waits for an earlier write to a key that it compares or writes', () => {
   expect(inBatches([put('a'), put('b'), put('a')], wide).map((b) => [b.from, b.waits])).toEqual([
     [0, false],
     [2, true],
@@ -34,11 +34,11 @@ test('what compares or writes what an earlier one writes waits for it', () => {
   expect(sizes(inBatches([put('a'), { compare: [], puts: [], deletes: ['a'] }], wide))).toEqual([1, 1]);
 });
 
-test('comparing what a later one writes needs no waiting: comparisons come first', () => {
+test('batches a comparison with a later write to the same key', () => {
   expect(sizes(inBatches([put('b', '', ['a']), put('a')], wide))).toEqual([2]);
 });
 
-test('an earlier batch counts too, not only the one that is open', () => {
+test('detects dependencies on earlier batches, not only the open one', () => {
   const batches = inBatches([put('a'), put('b'), put('c'), put('a')], { ...wide, maxItems: 2 });
   expect(batches.map((b) => [b.mutations.length, b.waits])).toEqual([
     [2, false],
@@ -47,7 +47,7 @@ test('an earlier batch counts too, not only the one that is open', () => {
   ]);
 });
 
-test('nothing is lost, reordered, over a limit, or in the same span as what it depends on', () => {
+test('preserves all mutations in order, respects limits and separates dependent mutations', () => {
   const key = fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f', 'g', 'h');
   const mutation = fc
     .record({ write: key, compare: fc.array(key, { maxLength: 2 }), size: fc.nat(400) })

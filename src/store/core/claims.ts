@@ -7,7 +7,7 @@ import type { CellId, TaskGuid } from '../../model/ids.ts';
 import { keepsLog, type Task } from '../../model/task.ts';
 import type { ActualRef, ClusterState } from './state.ts';
 
-/** Whether instances or tasks are still a cell's, also one that is away. */
+/** Whether any instances or tasks are still assigned to the cell, even if it is offline. */
 export const holdsWork = (state: ClusterState, cellId: CellId): boolean =>
   state.claimsByCell.has(cellId) || state.tasksByCell.has(cellId);
 

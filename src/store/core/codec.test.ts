@@ -20,7 +20,7 @@ const kinds: readonly Key['kind'][] = [
   'event',
 ];
 
-test('what is encoded is decoded as it was', () => {
+test('round-trips records', () => {
   const lrp = desireLrp(
     desiredLrpSpecSchema.parse({ guid: 'web', image: 'nginx:1.27', ports: [80] }),
     5,
@@ -31,23 +31,23 @@ test('what is encoded is decoded as it was', () => {
   expect(decode('actual', encode('actual', actual))).toEqual({ ok: true, value: actual });
 });
 
-describe('the digest of an image', () => {
+describe('image digest', () => {
   const imageDigest = `sha256:${'a'.repeat(64)}`;
   const spec = desiredLrpSpecSchema.parse({ guid: 'web', image: 'registry.local:5000/web:1' });
   const lrp = { ...desireLrp(spec, 5, 'e'), imageDigest };
 
-  test('is decoded as it was', () => {
+  test('round-trips', () => {
     expect(decode('desired', encode('desired', lrp))).toEqual({ ok: true, value: lrp });
   });
 
-  test('stays when a release that does not know the field writes the record again', () => {
+  test('survives a rewrite by a release that does not support the field', () => {
     const { imageDigest: _unknown, ...known } = JSON.parse(encode('desired', lrp)) as Record<string, unknown>;
     const decoded = decode('desired', JSON.stringify({ ...known, instances: 3 }));
     expect(decoded.ok && imageToRun(decoded.value)).toBe(imageToRun(lrp));
   });
 });
 
-describe('what an older release would drop makes format 2, which it leaves alone', () => {
+describe('uses format 2 for fields that an older release would drop', () => {
   const spec = { guid: 'web', image: 'nginx:1.27' };
   const lrpOf = (more: Partial<DesiredLrpInput>) =>
     desireLrp(desiredLrpSpecSchema.parse({ ...spec, ...more }), 5, 'e');
@@ -66,7 +66,7 @@ describe('what an older release would drop makes format 2, which it leaves alone
   });
 });
 
-test('fields of a later version are dropped, not refused', () => {
+test('drops unknown fields instead of rejecting the record', () => {
   const text = JSON.stringify({ v: 1, name: 'd', ttlSeconds: 0, updatedAt: 1, invented: true });
   expect(decode('domain', text)).toEqual({
     ok: true,
@@ -74,7 +74,7 @@ test('fields of a later version are dropped, not refused', () => {
   });
 });
 
-test('a refusal names the field', () => {
+test('reports the invalid field', () => {
   expect(decode('leader', '{"v":1,"server":"a","raftTerm":"two","since":1}')).toEqual({
     ok: false,
     reason: expect.stringMatching(/^raftTerm: /),
@@ -83,7 +83,7 @@ test('a refusal names the field', () => {
   expect(decode('leader', '{')).toEqual({ ok: false, reason: 'is not JSON' });
 });
 
-test('any text at all is answered, not thrown at', () => {
+test('never throws on arbitrary input', () => {
   const text = fc.oneof(fc.string(), fc.json());
   fc.assert(
     fc.property(fc.constantFrom(...kinds), text, (kind, any) => {
@@ -107,14 +107,14 @@ describe('a route that an older release cannot serve', () => {
     { http2: true },
     { trustedProxies: ['10.0.0.0/8'] },
     { rewrite: [{ from: '^/a', to: '/b' }] },
-  ])('keeps its path there, and is closed: %j', (option) => {
+  ])('keeps its path but denies all traffic in that release: %j', (option) => {
     const route = routeSchema.parse({ ...open, ...option });
     const text = encode('route', route);
     expect(routeSchema.parse(JSON.parse(text))).toEqual(closed);
     expect(decode('route', text)).toEqual({ ok: true, value: route });
   });
 
-  test('is closed here too when a later release wrote it', () => {
+  test('denies all traffic in this release too if a later release wrote it', () => {
     const text = JSON.stringify({ ...closed, whole: { ...open, v: 99 } });
     expect(decode('route', text)).toEqual({ ok: true, value: closed });
   });

@@ -1,4 +1,4 @@
-/** Turns records into text and back. It never throws: a text that is not a valid record gives the reason. */
+/** Encodes and decodes records. Decoding never throws, and returns a reason for invalid input. */
 
 import { allCapabilities, newestFormat } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -28,8 +28,8 @@ export function encode<K extends Kind>(kind: K, value: Readonly<RecordValue<K>>)
 }
 
 /**
- * What an older release reads in place of a route of a later format. If it could not read the record, a route with a
- * shorter path would get the requests, past the login.
+ * The deny-all route that older releases see instead of one in a later format. If they skipped the record, a route with
+ * a shorter path would serve its requests and bypass authentication.
  */
 const closedRoute = ({ protocol, host, path, listen, https, endsTls, targets, at, by }: Route): Route => ({
   v: 1,
@@ -50,7 +50,7 @@ function wholeRoute(json: unknown): unknown {
   return whole === undefined || laterFormatOf(whole) !== undefined ? json : whole;
 }
 
-/** For a caller that writes records of any kind. */
+/** Like `encode`, but derives the record kind from the key. */
 export function encodeAt(key: string, value: RecordValue): string {
   const kind = parseKey(key)?.kind;
   if (kind === undefined) throw new Error(`${key} is not a valid record key`);
@@ -58,8 +58,8 @@ export function encodeAt(key: string, value: RecordValue): string {
 }
 
 /**
- * Releases that know only format 1 drop the digest when they write the record of an LRP again. So the name of the image
- * has it, too, and these releases run the same image.
+ * Releases that only support format 1 drop `imageDigest` when they rewrite an LRP. Embedding it in the image name keeps
+ * them on the same image.
  */
 const withExactImage = (lrp: DesiredLrp): DesiredLrp =>
   lrp.imageDigest === undefined ? lrp : { ...lrp, image: imageToRun(lrp) };
@@ -71,7 +71,7 @@ function withShortImage(json: unknown): void {
   if (record.image.endsWith(end)) record.image = record.image.slice(0, -end.length);
 }
 
-/** Undefined: this release knows the format. Then the record says 1, as the schemas expect. */
+/** Returns the format if it is too new for this release. Otherwise resets `v` to 1, as the schemas expect. */
 function laterFormatOf(json: unknown): number | undefined {
   const record = json as { v?: unknown } | null;
   if (typeof record?.v !== 'number' || !Number.isInteger(record.v) || record.v <= 1) return undefined;

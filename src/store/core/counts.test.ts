@@ -1,4 +1,4 @@
-/** Counts kept up record by record equal counts made of all records, whatever came and went. */
+/** Tests that incremental counts match a full recount after random changes. */
 import { expect, test } from 'vitest';
 import { buildActual, buildDesired, buildTask, clusterRecords } from '../../../test/kit/builders.ts';
 import { intBetween, type Rng, seededRng } from '../../base/core/rng.ts';
@@ -40,7 +40,7 @@ function record(rng: Rng): readonly [key: string, value: string] {
   return clusterRecords({ domains: [], ...records })[0] as readonly [string, string];
 }
 
-/** By a walk over everything. */
+/** Recounts from scratch. */
 function counted(state: ClusterState): ClusterCounts {
   const actual = [...state.actual.values()].flatMap((slots) => [...slots.values()]);
   const ordinary = actual.flatMap((slots) => slots.ordinary ?? []);
@@ -80,7 +80,7 @@ function counted(state: ClusterState): ClusterCounts {
 }
 
 test.each(Array.from({ length: 20 }, (_, seed) => seed))(
-  'what is kept is what a walk finds: seed %i',
+  'incremental counts match a full scan: seed %i',
   (seed) => {
     const rng = seededRng(seed);
     const state = new MutableState();

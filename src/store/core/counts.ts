@@ -18,11 +18,11 @@ export interface ClusterCounts {
   readonly crashed: number;
   readonly completed: number;
   readonly suspect: number;
-  /** Keys of instances without a place. */
+  /** Keys of unplaced instances. */
   readonly unplaced: ReadonlySet<string>;
   /** Keys of instances that did not stop in time. */
   readonly stuck: ReadonlySet<string>;
-  /** Keys of instances that have data in a `VOLUME` of their image which no volume holds. */
+  /** Keys of instances with data in an image `VOLUME` that is not backed by a volume. */
   readonly withImageData: ReadonlySet<string>;
   /** How many suspect instances each cell has. */
   readonly suspectsByCell: ReadonlyMap<CellId, number>;
@@ -30,9 +30,9 @@ export interface ClusterCounts {
   readonly tasksRunning: number;
   /** Tasks that have ended. */
   readonly tasksCompleted: number;
-  /** Keys of tasks without a place. */
+  /** Keys of unplaced tasks. */
   readonly tasksUnplaced: ReadonlySet<string>;
-  /** Tasks that have ended without success, or whose callback was given up. */
+  /** Tasks that failed, or whose callback failed permanently. */
   readonly tasksFailed: ReadonlySet<TaskGuid>;
   /** Tasks that have ended, and whose callback is still to be sent. */
   readonly tasksCalling: ReadonlySet<TaskGuid>;

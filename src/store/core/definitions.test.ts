@@ -44,7 +44,7 @@ const update: Rollout = {
   change: { from: 1, to: 2, steadyMs: 1, watchMs: 1, stopFirst: false },
 };
 
-test('each instance runs its own definition, also when the LRP is scaled meanwhile', () => {
+test('each instance runs its own definition, even after the LRP is scaled', () => {
   const now = state();
   expect(lrpOf(now, buildActual())).toMatchObject({ image: 'old:1', generation: 1, instances: 3 });
   expect(lrpOf(now, buildActual())).not.toHaveProperty('entrypoint');
@@ -53,7 +53,7 @@ test('each instance runs its own definition, also when the LRP is scaled meanwhi
   expect(lrpOf(now, buildActual())).toBe(lrpOf(now, buildActual({ index: 5 })));
 });
 
-test('during an update only an instance with its turn gets the new definition', () => {
+test('during an update, only the instance being replaced gets the new definition', () => {
   const now = state(update);
   const desired = now.desired.get(web)!.value;
   expect([0, 1, 2].map((index) => nextDefinition(now, desired, index, buildActual({ index })))).toEqual([
@@ -63,7 +63,7 @@ test('during an update only an instance with its turn gets the new definition', 
   expect(nextDefinition(state(), desired, 0, buildActual())).toBe(2);
 });
 
-test('the history has the definition of an LRP that was never updated, and numbers are not used twice', () => {
+test("the history includes an LRP's initial definition, and numbers are never reused", () => {
   const plain = buildState({ desired: [buildDesired()] });
   const lrp = plain.desired.get(web)!.value;
   expect(historyOf(plain, lrp)).toMatchObject([{ number: 1, image: 'busybox:latest' }]);
@@ -71,7 +71,7 @@ test('the history has the definition of an LRP that was never updated, and numbe
   expect(surplusDefinitions(state(), web, new Set())).toEqual([]);
 });
 
-test('older releases leave a record alone that depends on a number', () => {
+test('records with a definition number above 1 use format 2', () => {
   const [lrp, actual] = [buildDesired({ generation: 2 }), buildActual({ definition: 2 })];
   expect([encode('desired', lrp), encode('actual', actual)].map((text) => JSON.parse(text).v)).toEqual([
     2, 2,

@@ -1,6 +1,6 @@
 /**
- * What each instance of an LRP runs. During an update two definitions run side by side. So whoever asks what an instance
- * needs or does must ask here, and not look at the LRP, which has only the definition that should run.
+ * Resolves the definition that each instance runs. Use this instead of the LRP record, which only has the desired
+ * definition, because two run side by side during an update.
  */
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -14,10 +14,10 @@ import type { Versioned } from './versioned.ts';
 
 type Known = Pick<ClusterState, 'desired' | 'definitions'>;
 
-/** The same object each time, because callers compare what they told a cell with what is true now. */
+/** Caches the results, because callers compare them by identity with what they last sent to a cell. */
 const merged = new WeakMap<DesiredLrp, Map<Definition, DesiredLrp>>();
 
-/** The LRP with one of its definitions. Undefined: that definition is not known. */
+/** Returns the LRP with the given definition applied, or undefined if the definition is unknown. */
 export function lrpAt({ definitions }: Pick<Known, 'definitions'>, desired: DesiredLrp, number: number) {
   if (number === desired.generation) return desired;
   const definition = definitions.get(desired.guid)?.get(number)?.value;
@@ -37,21 +37,21 @@ export function lrpAt({ definitions }: Pick<Known, 'definitions'>, desired: Desi
   return lrp;
 }
 
-/** The LRP as this instance runs it, or ran it last. Undefined: nobody knows. */
+/** Returns the LRP as this instance runs or last ran it, if known. */
 export function lrpOf(state: Known, { guid, definition = 1 }: Pick<ActualLrp, 'guid' | 'definition'>) {
   const desired = state.desired.get(guid)?.value;
   return desired && lrpAt(state, desired, definition);
 }
 
-/** Whether the instance is meant to end, so that nothing may repeat or move it without asking. */
+/** Whether the instance runs to completion, and so must not be rerun or moved automatically. */
 export const runsOnce = (state: Known, lrp: Pick<ActualLrp, 'guid' | 'definition'>): boolean =>
   lrpOf(state, lrp)?.completes === 'must';
 
 /**
- * The number of the definition that an instance gets when it starts next. While an update is in progress, only an instance that
- * has its turn gets the new one. So a crash or a lost cell never spreads a definition that nobody has seen work.
+ * Returns the definition that an instance gets at its next start. During an update, only instances being replaced get
+ * the new one, so a crash or lost cell never spreads an unproven definition.
  *
- * @param record the instance. Undefined: its index has none yet
+ * @param record the instance, if its index has one
  */
 export function nextDefinition(
   state: Pick<ClusterState, 'rollouts'>,
@@ -74,11 +74,11 @@ export function lrpToStart(
   index: number,
   record: ActualLrp | undefined,
 ): DesiredLrp {
-  // Better the wanted definition than an instance that waits in silence.
+  // Fall back to the desired definition instead of leaving the instance stuck.
   return lrpAt(state, desired, nextDefinition(state, desired, index, record)) ?? desired;
 }
 
-/** All definitions of an LRP, the newest first. The one of an LRP that was never updated is made from the LRP. */
+/** Returns an LRP's definitions, newest first. If it was never updated, the only one is derived from the LRP record. */
 export function historyOf(state: Known, desired: DesiredLrp): Definition[] {
   const kept = [...(state.definitions.get(desired.guid)?.values() ?? [])]
     .map(({ value }) => value)
@@ -89,20 +89,20 @@ export function historyOf(state: Known, desired: DesiredLrp): Definition[] {
 }
 
 /**
- * The definition that the LRP's own record holds, as a record of its own.
- * @param by who wrote it, if known
+ * Extracts the definition embedded in the LRP record.
+ * @param by its author, if known
  */
 export function inlineDefinition(desired: DesiredLrp, by: string): Definition {
   const { guid, generation: number, epoch, createdAt: at } = desired;
   return { ...definedBy(desired), v: 1, guid, number, epoch, at, by, message: '' };
 }
 
-/** The number for the next definition. A number is never used twice, also after a rollback. */
+/** Returns the next definition number. Numbers are never reused, even after a rollback. */
 export function newNumber(state: Known, desired: DesiredLrp): number {
   return 1 + Math.max(desired.generation, ...historyOf(state, desired).map(({ number }) => number));
 }
 
-/** Definitions that may be deleted when one more is written: the oldest that nothing runs or returns to. */
+/** Returns the oldest definitions to prune when adding one, except those that are running or are rollback targets. */
 export function surplusDefinitions(
   state: ClusterState,
   guid: ProcessGuid,

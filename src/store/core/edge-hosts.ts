@@ -1,17 +1,21 @@
-/** Which hosts take clients. Operators choose them: nothing that a cell says makes it one. */
+/**
+ * Selects the edge hosts, which accept incoming traffic. Only operators choose them, so a cell cannot appoint itself.
+ */
 import { serviceAddresses } from '../../model/cell.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ClusterState } from './state.ts';
 
-/** What operators have named, or else the servers. */
+/** The hosts that operators chose. Defaults to the servers. */
 export const chosenEdgeHosts = ({ edge, servers }: ClusterState): CellId[] =>
   (edge.settings?.value.hosts ?? ([...servers.keys()] as CellId[])).toSorted();
 
-/** HAProxy reaches instances through service addresses. False for a host that is away. */
+/** Requires service addresses, through which HAProxy reaches instances. False for an offline host. */
 export const canBeEdge = (state: ClusterState, cellId: CellId): boolean =>
   state.cells.get(cellId)?.value.knows?.includes(serviceAddresses) === true;
 
-/** Sorted. A host whose agent is away stays one, because its HAProxy may run on. */
+/**
+ * Returns the edge hosts, sorted. A host whose agent is offline is included, because its HAProxy may still be running.
+ */
 export const edgeHosts = (state: ClusterState): CellId[] =>
   chosenEdgeHosts(state).filter((cellId) =>
     state.cells.has(cellId)

@@ -1,4 +1,4 @@
-/** The records that edge hosts follow. */
+/** The records that configure edge hosts. */
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { PublicAddresses } from '../../model/public-address.ts';
 import type { EdgeSettings, Route } from '../../model/route.ts';
@@ -20,7 +20,7 @@ export interface EdgeState {
   readonly addresses: Stored<PublicAddresses> | undefined;
   /** By `routeName`. */
   readonly routes: ReadonlyMap<string, Stored<Route>>;
-  /** The names of the routes to each LRP. They stay when it is removed. */
+  /** Route names by target LRP. Routes outlive the LRP's removal. */
   readonly routesTo: ReadonlyMap<ProcessGuid, ReadonlySet<string>>;
   readonly certificates: ReadonlyMap<string, Stored<RouteCertificate>>;
   readonly https: Stored<HttpsSettings> | undefined;
@@ -35,7 +35,7 @@ export class EdgeRecords implements EdgeState {
   https: Stored<HttpsSettings> | undefined;
   settings: Stored<EdgeSettings> | undefined;
 
-  /** @param record of the kind that the key says. Undefined: it is gone. */
+  /** @param record must match the key's kind. Undefined deletes it. */
   set(key: EdgeKey, record: Stored<RecordValue> | undefined): void {
     switch (key.kind) {
       case 'publicAddresses':

@@ -12,7 +12,7 @@ const config: EtcdMemberConfig = {
 };
 
 describe('etcdArgs', () => {
-  test('carries what the design asks for', () => {
+  test('passes the expected flags, without duplicates', () => {
     const args = etcdArgs(config);
     expect(args).toEqual(
       expect.arrayContaining([
@@ -35,7 +35,7 @@ describe('etcdArgs', () => {
 });
 
 describe('TLS', () => {
-  test('is mutual on both ports, and of 1.2 only takes what no certificate of ours can do', () => {
+  test("is mutual on both ports, and limits TLS 1.2 to a cipher that Skep's certificates cannot use", () => {
     const args = etcdArgs({ ...config, tls: { caFile: '/ca', pairFile: '/pair' } });
     expect(args).toEqual(
       expect.arrayContaining([
@@ -51,9 +51,9 @@ describe('TLS', () => {
 describe('argsThatDiffer', () => {
   const wanted = etcdArgs(config);
 
-  test('is empty for the same', () => expect(argsThatDiffer(wanted, wanted)).toEqual([]));
+  test('is empty for identical arguments', () => expect(argsThatDiffer(wanted, wanted)).toEqual([]));
 
-  test('leaves out what etcd reads only once', () => {
+  test('ignores flags that etcd only reads at bootstrap', () => {
     const born = etcdArgs({
       ...config,
       initialCluster: 'x=y',
@@ -63,13 +63,13 @@ describe('argsThatDiffer', () => {
     expect(argsThatDiffer(born, wanted)).toEqual([]);
   });
 
-  test('does not restart an etcd that an older agent started with what is the default', () => {
+  test('ignores a default value passed explicitly by an older agent', () => {
     expect(argsThatDiffer([...wanted, '--enable-v2=false'], wanted)).toEqual([]);
     expect(argsThatDiffer([...wanted, '--enable-v2=true'], wanted)).toEqual(['--enable-v2']);
     expect(wanted.join()).not.toContain('enable-v2');
   });
 
-  test('names each option that was changed, added or dropped, once', () => {
+  test('lists each changed, added or removed flag once', () => {
     const moved = etcdArgs({ ...config, clientUrl: 'http://127.0.0.1:9' });
     expect(argsThatDiffer(moved, wanted)).toEqual(['--listen-client-urls', '--advertise-client-urls']);
     expect(argsThatDiffer([...wanted, '--force-new-cluster=true'], wanted)).toEqual(['--force-new-cluster']);

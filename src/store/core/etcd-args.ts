@@ -1,13 +1,13 @@
 /**
- * The command line of etcd, and which differences to a running etcd need a restart. etcd 3.4 (Debian 12) to 3.7 know
- * all of these options.
+ * Builds etcd's command line, and detects differences that need a restart. etcd 3.4 (Debian 12) to 3.7 support all of
+ * these flags.
  */
 import { defaults } from '../../model/defaults.ts';
 
 export interface EtcdMemberConfig {
   /** The server's name, which is etcd's `--name`. */
   readonly name: string;
-  /** Skep's directory for this member. etcd's own data are in `data/` below it. */
+  /** Skep's directory for this member. etcd stores its data in the `data/` subdirectory. */
   readonly dataDir: string;
   /** `http://address:port`, to listen on and to advertise. */
   readonly clientUrl: string;
@@ -16,7 +16,7 @@ export interface EtcdMemberConfig {
   readonly initialCluster: string;
   readonly initialClusterState: 'new' | 'existing';
   readonly clusterToken: string;
-  /** Makes this member the only one, whatever its data say. Needed once, after the majority was lost. */
+  /** Makes this the only member, regardless of its stored membership. Needed once after quorum is lost. */
   readonly forceNewCluster?: boolean;
   /** Without it etcd speaks plain HTTP, which is allowed only on loopback. */
   readonly tls?: EtcdTls | undefined;
@@ -40,7 +40,7 @@ const mib = 1024 * 1024;
 const tuning = [
   `--heartbeat-interval=${defaults.etcdHeartbeatMs}`,
   `--election-timeout=${defaults.etcdElectionMs}`,
-  // A member that comes back after a pause must not replace a leader that works.
+  // Stops a member that resumes after a pause from deposing a healthy leader.
   '--pre-vote=true',
   '--strict-reconfig-check=true',
   // One commit of the brain carries thousands of placements.
@@ -58,7 +58,7 @@ const tuning = [
   '--log-outputs=stderr',
 ];
 
-/** Every option as one word, in a fixed order. */
+/** Returns each flag as a single argument, in a fixed order. */
 export function etcdArgs(config: EtcdMemberConfig): string[] {
   return [
     `--name=${config.name}`,
@@ -77,13 +77,12 @@ export function etcdArgs(config: EtcdMemberConfig): string[] {
 }
 
 /**
- * etcd 3.4 has no option that refuses TLS 1.2, but it has one for the ciphers of TLS 1.2. This one needs RSA keys, and
- * Skep's keys are elliptic curves. So every handshake of TLS 1.2 fails, and TLS 1.3 works. HTTP/2 requires this cipher
- * in the list.
+ * etcd 3.4 cannot disable TLS 1.2, but can restrict its ciphers. This one needs RSA keys and Skep's are elliptic curve,
+ * so only TLS 1.3 handshakes succeed. HTTP/2 requires this cipher in the list.
  */
 const cipherOfNobody = 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256';
 
-/** On both ports, both sides show a certificate of the store's CA and speak TLS 1.3. */
+/** Requires mutual TLS 1.3 with the store's CA on both ports. */
 function tlsArgs(tls: EtcdTls | undefined): string[] {
   if (tls === undefined) return [];
   const sides = ['', 'peer-'].flatMap((side) => [
@@ -99,10 +98,10 @@ function tlsArgs(tls: EtcdTls | undefined): string[] {
 /** etcd reads these options only when it creates its data directory. */
 const onlyAtBirth = ['--initial-cluster=', '--initial-cluster-state=', '--initial-cluster-token='];
 
-/** Releases up to 0.1.0 gave this option. It is the default, and etcd 3.6 no longer knows it. */
+/** Releases up to 0.1.0 passed this flag. It is the default, and etcd 3.6 removed it. */
 const noLongerGiven = '--enable-v2=false';
 
-/** The options that differ between a running etcd and the wanted one, and that a restart would change. */
+/** Returns the flags that differ between the running and desired etcd, and that a restart would change. */
 export function argsThatDiffer(living: readonly string[], wanted: readonly string[]): string[] {
   const matters = (arg: string): boolean =>
     arg !== noLongerGiven && !onlyAtBirth.some((prefix) => arg.startsWith(prefix));

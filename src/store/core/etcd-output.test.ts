@@ -19,7 +19,7 @@ describe('etcd exit', () => {
       `{"level":"fatal","ts":"x","caller":"y","msg":"discovery failed","error":"${error}","stacktrace":"go.etcd.io"}`,
     ].join('\n');
 
-  /** Real last words of etcd 3.4.23. */
+  /** Actual fatal errors from etcd 3.4.23. */
   test.each([
     ['listen tcp 127.0.0.1:7401: bind: address already in use', 'Unavailable', 'etcd port is already in use'],
     [
@@ -56,7 +56,7 @@ describe('etcd exit', () => {
     expect(reason.hint).not.toBe('');
   });
 
-  test('takes a panic’s own line, not its stack', () => {
+  test("reports a panic's message without its stack trace", () => {
     const log =
       'panic: freepages: failed to get all reachable pages (page 3)\n\ngoroutine 1 [running]:\nmain.main()\n';
     const reason = explainExit(log, { code: 2, killedBy: undefined });
@@ -76,17 +76,17 @@ describe('etcd exit', () => {
       'flag provided but not defined: -enable-v2\nUsage:\n\n  etcd [flags]\n    Start an etcd server.\n',
       'etcd exited (exit 1): flag provided but not defined: -enable-v2',
     ],
-  ])('finds the flag that was refused: %s', (_version, log, says) => {
+  ])('finds the rejected flag: %s', (_version, log, says) => {
     expect(explainExit(log, exited).message).toBe(says);
   });
 
-  test('passes on what it does not know', () => {
+  test('passes unknown errors through', () => {
     expect(explainExit(fatal('the moon is full'), exited).message).toBe(
       'etcd exited (exit 1): the moon is full',
     );
   });
 
-  test('tells of a kill without making up a complaint', () => {
+  test('reports a kill without blaming an unrelated warning', () => {
     const log =
       '{"level":"info","ts":"x","msg":"serving"}\n{"level":"warn","ts":"x","msg":"slow","error":"x"}\n';
     const reason = explainExit(log, { code: undefined, killedBy: 'SIGKILL' });
@@ -94,7 +94,7 @@ describe('etcd exit', () => {
     expect(explainExit('', { code: undefined, killedBy: undefined }).message).toBe('etcd exited');
   });
 
-  test('a removed member is told how to come back', () => {
+  test('explains how a removed member can rejoin', () => {
     const log =
       '{"level":"warn","msg":"server error","error":"the member has been permanently removed from the cluster"}';
     const reason = explainExit(log, { code: 0, killedBy: undefined });
@@ -114,7 +114,7 @@ etcd_disk_wal_fsync_duration_seconds_bucket{le="0.004"} 995
 etcd_disk_wal_fsync_duration_seconds_bucket{le="+Inf"} 1000
 `;
 
-  test('figures, labels and the 99th of a hundred', () => {
+  test('parses values, labels and quantiles', () => {
     expect(metricValue(text, 'etcd_server_has_leader')).toBe(1);
     expect(metricValue(text, 'etcd_mvcc_db_total_size_in_bytes')).toBe(24_576_000);
     expect(metricValue(text, 'none')).toBeUndefined();
@@ -124,7 +124,7 @@ etcd_disk_wal_fsync_duration_seconds_bucket{le="+Inf"} 1000
     expect(histogramQuantile(text, 'etcd_disk_wal_fsync_duration_seconds', 0.9)).toBe(0.002);
   });
 
-  test('too few to tell', () => {
+  test('returns no quantile with too few observations', () => {
     expect(histogramQuantile('x_bucket{le="1"} 9\nx_bucket{le="+Inf"} 9\n', 'x', 0.99)).toBeUndefined();
   });
 });

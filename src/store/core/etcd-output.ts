@@ -1,4 +1,4 @@
-/** Reads the log and the metrics of etcd 3.4 to 3.7: why it ended, who votes, and its metrics. */
+/** Parses the log and metrics of etcd 3.4 to 3.7, including its exit reason and voter list. */
 import type { ErrorCode } from '../../base/core/errors.ts';
 
 /**
@@ -129,7 +129,7 @@ export function explainExit(logTail: string, exit: EtcdExit): ExitReason {
 
 const maxComplaintChars = 400;
 
-/** The last line that says why etcd ended. Undefined when there is none. */
+/** Returns the last log line that explains the exit, if any. */
 function lastComplaint(logTail: string): string | undefined {
   for (const line of logTail.split('\n').toReversed()) {
     const found = complaintOf(line.trim());
@@ -166,8 +166,8 @@ export function metricValue(text: string, name: string): number | undefined {
 }
 
 /**
- * The value below which the given share of all observations lies, read from a histogram without labels. The last bucket
- * has no bound, so the highest known bound is returned for it. Undefined with fewer than 100 observations.
+ * Returns a quantile of an unlabelled histogram, or the highest finite bound if it falls in the last bucket. Undefined
+ * with fewer than 100 observations.
  */
 export function histogramQuantile(text: string, name: string, share: number): number | undefined {
   const pattern = new RegExp(`^${name}_bucket\\{le="([^"]+)"\\} ([0-9.eE+-]+)$`, 'gm');

@@ -1,6 +1,6 @@
 /**
- * The newest events of the event log in memory, oldest first, up to a limit. Events of the same moment arrive in any
- * order, so the map is sorted when it is read and not at each change.
+ * A bounded in-memory copy of the latest events, oldest first. Concurrent events arrive in any order, so the map is
+ * sorted lazily on read.
  */
 import type { ClusterEvent } from '../../model/event.ts';
 import { LastRequests } from './requests.ts';
@@ -12,11 +12,11 @@ export class EventLog {
   readonly #max: number;
   /** Whether the map is sorted like the ids. */
   #inOrder = true;
-  /** The newest event about each server's backups of the store. It stays when newer events push it out. */
+  /** The latest store backup event for each server. Retained even after it is evicted from the log. */
   readonly lastBackups = new Map<string, ClusterEvent>();
   readonly requests = new LastRequests();
 
-  /** @param max how many events are kept; the oldest go first */
+  /** @param max the number of events to retain. The oldest are evicted first */
   constructor(max: number) {
     this.#max = max;
   }
@@ -27,7 +27,7 @@ export class EventLog {
     return this.#events;
   }
 
-  /** Adds or replaces an event. False when it is older than all others and there is no room. */
+  /** Adds or replaces an event. Returns false if the log is full and the event is older than all others. */
   put(id: string, event: ClusterEvent): boolean {
     const isBackup = event.type === 'backup.saved' || event.type === 'backup.failed';
     if (isBackup && event.at >= (this.lastBackups.get(event.subject)?.at ?? 0))

@@ -1,11 +1,11 @@
-/** What the API and the brain ask about LRPs that run one instance on every cell that fits. */
+/** Queries about LRPs that run one instance on every eligible cell, shared by the API and the brain. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ClusterState } from './state.ts';
 
-/** How many instances and tasks of a cell must go elsewhere when it is lost. Those that belong to the cell wait for it. */
+/** Counts the instances and tasks that must move if the cell is lost. `everyCell` instances wait for it instead. */
 export function movableWork(state: ClusterState, cellId: CellId): number {
   let count = state.tasksByCell.get(cellId)?.size ?? 0;
   for (const { guid } of state.claimsByCell.get(cellId)?.values() ?? []) {
@@ -14,7 +14,7 @@ export function movableWork(state: ClusterState, cellId: CellId): number {
   return count;
 }
 
-/** Throws `InvalidRequest` when the cells decide how many instances the LRP has. */
+/** Throws `InvalidRequest` for an `everyCell` LRP, which cannot be scaled. */
 export function refuseScaling({ guid, everyCell }: Pick<DesiredLrp, 'guid' | 'everyCell'>): void {
   if (everyCell !== true) return;
   const message = `${guid} runs one instance on every eligible host, so it cannot be scaled`;

@@ -1,14 +1,13 @@
-/** How a call to the store fails. */
+/** Errors from store calls. */
 import { type ErrorCode, SkepError } from '../../base/core/errors.ts';
 
 /**
- * What may be done about a failure. `refused`: it was certainly not carried out and may go to another member. `lost`:
- * it may have been carried out. `compacted`, `pageTooLarge`, `batchTooLarge`: ask in another way. `final`: do not try
- * again.
+ * How to handle a failure. `refused`: not applied, so it can be retried on another member. `lost`: may have been
+ * applied. `compacted`, `pageTooLarge`, `batchTooLarge`: retry with a different request. `final`: do not retry.
  */
 export type FailureKind = 'refused' | 'lost' | 'compacted' | 'pageTooLarge' | 'batchTooLarge' | 'final';
 
-/** A SkepError that also says what may be done about it. */
+/** A SkepError that indicates whether and how to retry. */
 export class StoreFailure extends SkepError {
   readonly kind: FailureKind;
 

@@ -66,7 +66,7 @@ function presence(cellId: CellId): CellPresence {
 }
 
 describe('records', () => {
-  test('of every kind come and go, and each says what it touched', () => {
+  test('applies puts and deletes of every kind, and reports what they touched', () => {
     const state = new MutableState();
     const leader = { v: 1 as const, server: 's', raftTerm: 1, since: 1 };
     const server = {
@@ -112,7 +112,7 @@ describe('records', () => {
     expect(contentOf(state)).toEqual(contentOf(new MutableState()));
   });
 
-  test('a snapshot replaces everything in the same state', () => {
+  test('a snapshot replaces the whole state in place', () => {
     const state = new MutableState();
     apply(
       state,
@@ -129,7 +129,7 @@ describe('records', () => {
       0, 0, 0, 0,
     ]);
   });
-  test('a snapshot that is read in steps leaves the old state whole until the last of them', () => {
+  test('loading a snapshot in steps keeps the old state until the last step', () => {
     const state = new MutableState();
     apply(state, put(actualKey(web, 0), claimed(0, cellA, 'i')));
     const records = Array.from({ length: 2_500 }, (_, index) => {
@@ -151,12 +151,12 @@ describe('records', () => {
   });
 });
 
-describe('what this process writes itself', () => {
+describe("this process's own writes", () => {
   const key = actualKey(web, 0);
   const decoded = claimed(0, cellA, 'one');
   const own = { compare: [], puts: [{ key, value: encode('actual', decoded), decoded }] };
 
-  test('is not read again, once, when it comes back', () => {
+  test('skip decoding the first time the watch delivers them', () => {
     const state = new MutableState();
     state.expect([own]);
     apply(state, put(key, decoded));
@@ -167,7 +167,7 @@ describe('what this process writes itself', () => {
     expect(state.actual.get(web)?.get(0)?.ordinary?.value).toEqual(decoded);
   });
 
-  test('counts under its key and with its text only', () => {
+  test('are only reused if both the key and text match', () => {
     const state = new MutableState();
     state.expect([own]);
     apply(state, put(key, { ...decoded, crashCount: 3 }));
@@ -182,7 +182,7 @@ describe('what this process writes itself', () => {
 });
 
 describe('claims', () => {
-  test('follow a record from cell to cell and out', () => {
+  test('track an instance as it moves between cells and is unclaimed', () => {
     const state = new MutableState();
     const key = actualKey(web, 0);
     expect(new Set(apply(state, put(key, claimed(0, cellA, 'one'))).assignments.keys())).toEqual(
@@ -239,7 +239,7 @@ describe('claims', () => {
     );
   });
 
-  test('tasks count where they may start or run', () => {
+  test('tasks are indexed by cell only while assigned or running', () => {
     const state = new MutableState();
     const guid = 't' as TaskGuid;
     const key = taskKey(guid);
@@ -271,7 +271,7 @@ describe('corrupt records', () => {
       encode('actual', actual(0, { presence: 'SUSPECT' })),
       'presence: is "SUSPECT", but the record\'s key says "ORDINARY"',
     ],
-  ])('%s leaves the maps for `corrupt` with its reason', (text, reason) => {
+  ])('moves %s to `corrupt` with a reason', (text, reason) => {
     const state = new MutableState();
     apply(state, put(key, claimed(0, cellA, 'one')), put(actualKey(web, 1), actual(1)));
     const touched = apply(state, put(key, text));
@@ -283,7 +283,7 @@ describe('corrupt records', () => {
     expect(state.actual.get(web)?.has(1)).toBe(true);
   });
 
-  test('stop being corrupt once they can be read again, or are gone', () => {
+  test('are cleared once they are readable again or deleted', () => {
     const state = new MutableState();
     apply(state, put(key, '{'), put(leaderKey, '[]'));
     expect([...state.corrupt.keys()]).toEqual([key, leaderKey]);
@@ -293,8 +293,8 @@ describe('corrupt records', () => {
   });
 });
 
-describe('the journal', () => {
-  test('keeps the newest, oldest first, whatever the order they come in', () => {
+describe('event log', () => {
+  test('retains the latest events in time order, regardless of arrival order', () => {
     const state = new MutableState();
     const max = defaults.eventsMax;
     apply(state, ...Array.from({ length: max }, (_, i) => put(eventKey(1_000 + i, 'a'), event(1_000 + i))));
@@ -311,7 +311,7 @@ describe('the journal', () => {
   });
 });
 
-test('following changes gives what a snapshot of their result gives', () => {
+test('applying changes yields the same state as loading the final snapshot', () => {
   const cell = fc.constantFrom(cellA, cellB);
   const slot = fc.constantFrom('ordinary' as const, 'suspect' as const);
   const state = fc.constantFrom('UNCLAIMED' as const, 'CLAIMED' as const, 'RUNNING' as const);
@@ -325,7 +325,7 @@ test('following changes gives what a snapshot of their result gives', () => {
         actual(at, {
           presence: where === 'suspect' ? 'SUSPECT' : 'ORDINARY',
           state: is,
-          // One guid is in one place at a time, as the store's own transactions keep it.
+          // Instance guids are unique per key, as the store's transactions guarantee.
           ...(is === 'UNCLAIMED' ? {} : { cellId: on, instanceGuid: guidOf(`${at}-${where}-${n}`) }),
         }),
       ),

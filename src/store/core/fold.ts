@@ -1,6 +1,6 @@
 /**
- * Keeps the state of the cluster in memory: it starts with a snapshot and applies each change. A record that cannot be
- * read goes to `corrupt`, so that nobody takes it for deleted.
+ * Maintains the in-memory cluster state from a snapshot and subsequent changes. Unreadable records go to `corrupt`, so
+ * that they are not mistaken for deleted ones.
  */
 
 import type { CellPresence } from '../../model/cell.ts';
@@ -108,7 +108,7 @@ export class MutableState extends SimpleRecords implements ClusterState {
     }
   }
 
-  /** Does the same in short steps. The state stays the old one until the last step. */
+  /** Like `replace`, but yields periodically. The old state stays visible until the last step. */
   *replaceSteps(snapshot: Snapshot): Generator<void, Touched> {
     const fresh = new MutableState();
     const discarded = new Touches(true);
@@ -217,7 +217,7 @@ export class MutableState extends SimpleRecords implements ClusterState {
     touchAssignments(this, key.guid, touched);
   }
 
-  /** Its LRPs may need an update, or their cells must send a signal. */
+  /** LRPs that use the secret may need an update, or a reload signal from their cells. */
   #setSecret({ id }: KeyOf<'secret'>, text: string, record: Versioned<Secret> | undefined, touched: Touches) {
     setOrDelete(this.secrets, text, record);
     for (const guid of touched.all ? [] : this.secretLrps) {
@@ -290,7 +290,7 @@ export class MutableState extends SimpleRecords implements ClusterState {
   }
 }
 
-/** The new record takes the old one's copies of equal texts. Maps hold those already, and find them faster. */
+/** Reuses the old record's strings where they are equal. Maps already hold those, so lookups are faster. */
 function sharingTexts({ revision, value }: Actual, { key, value: old }: Actual): Actual {
   const fresh: { -readonly [Name in keyof typeof value]: (typeof value)[Name] } = value;
   fresh.guid = old.guid;

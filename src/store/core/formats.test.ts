@@ -23,11 +23,11 @@ test.each<[object, number]>([
   expect(formatOf('volume', record)).toBe(format);
 });
 
-test('a field counts only in its own kind of record', () => {
+test('a field only affects the format of its own record kind', () => {
   expect(formatOf('route', { sidecars: [] })).toBe(1);
 });
 
-test('[diego 362] this release reads each format up to its own, and leaves later ones alone', () => {
+test('[diego 362] reads the newest supported format and rejects a later one', () => {
   const domain = { name: 'd', ttlSeconds: 0, updatedAt: 1 };
   const read = (v: number) => decode('domain', JSON.stringify({ ...domain, v }));
   expect(read(newestFormat)).toEqual({ ok: true, value: { ...domain, v: 1 } });

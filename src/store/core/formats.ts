@@ -1,6 +1,6 @@
 /**
- * The format of a stored record, in its field `v`. A release drops the fields that it does not know, but leaves a record
- * of a later format alone. So a record has the lowest format that keeps all its fields. In memory `v` is always 1.
+ * Chooses a stored record's format (`v`). Releases drop unknown fields but leave records in a later format untouched,
+ * so each record uses the lowest format that preserves its fields. In memory, `v` is always 1.
  */
 import type { Capability } from '../../model/capabilities.ts';
 import { type Kind, kindRows } from './kinds.ts';

@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Freshness, freshMs } from './freshness.ts';
 
-test('a copy is current for a second from the beginning of a read that it has caught up with', () => {
+test('a replica is current for one second from the start of a read it has caught up with', () => {
   const freshness = new Freshness();
   expect(freshness.isCurrent(0)).toBe(false);
-  // Begun at 100, answered later: what counts is when it began.
+  // Freshness is measured from the start of the read, not from its response.
   freshness.answered({ begunAtMs: 100, revision: 7 }, 7);
   expect(freshness.isCurrent(100 + freshMs)).toBe(true);
   expect(freshness.isCurrent(101 + freshMs)).toBe(false);
@@ -20,7 +20,7 @@ test('a read proves nothing until the copy has reached its revision', () => {
   expect([freshness.isCurrent(100), freshness.isBehind]).toEqual([true, false]);
 });
 
-test('a copy that lags by half a second is current; an answer that comes late takes nothing back', () => {
+test('tolerates half a second of lag, and ignores a late response to an older read', () => {
   const freshness = new Freshness();
   freshness.answered({ begunAtMs: 0, revision: 10 }, 5);
   freshness.answered({ begunAtMs: 500, revision: 20 }, 10);
@@ -30,7 +30,7 @@ test('a copy that lags by half a second is current; an answer that comes late ta
   expect(freshness.isCurrent(1_500)).toBe(true);
 });
 
-test('whatever the order of events: never current when a change of more than a second ago is missing', () => {
+test('is never current while missing a change that is over a second old', () => {
   const event = fc.record({
     afterMs: fc.nat(600),
     does: fc.constantFrom('write', 'ask', 'answer', 'follow'),
@@ -46,7 +46,7 @@ test('whatever the order of events: never current when a change of more than a s
         now += afterMs;
         const newest = writtenAt.length - 1;
         if (does === 'write') writtenAt.push(now);
-        // The quorum reads at once, the answer may take its time.
+        // The quorum read happens immediately, but its response may be delayed.
         if (does === 'ask') asked.push({ begunAtMs: now, revision: newest });
         const answer = does === 'answer' ? asked.shift() : undefined;
         if (answer !== undefined) freshness.answered(answer, copy);

@@ -1,7 +1,7 @@
 /**
- * Proves how old a copy of the store can be. A read that a majority answered shows all changes that were committed
- * before the read began. When the copy reaches the revision of that read, it shows them too. A watch alone proves
- * nothing, because it can stay open while its member no longer gets changes.
+ * Bounds a replica's staleness. A quorum read reflects every change committed before it began, and so does a replica
+ * that has reached its revision. A watch alone proves nothing, because it can stay open while its member receives no
+ * changes.
  */
 
 /** A copy that may be older than this is stale. */
@@ -29,7 +29,7 @@ export class Freshness {
 
   /** Returns true when the copy is known to be newer than before. */
   answered(read: QuorumRead, copyRevision: number): boolean {
-    // Old reads prove nothing, and the copy may stand still for days, so they are dropped.
+    // Drop old reads, which prove nothing and would pile up if the replica stalled for days.
     const useful = this.#ahead.filter(({ begunAtMs }) => read.begunAtMs - begunAtMs <= freshMs);
     this.#ahead = [...useful, read];
     return this.reached(copyRevision);

@@ -4,7 +4,7 @@ import { buildActual } from '../../../test/kit/builders.ts';
 import { type Indexes, withIndex } from './indexes.ts';
 import type { ActualSlots } from './versioned.ts';
 
-test('after any changes it reads like a Map', () => {
+test('behaves like a Map after any sequence of changes', () => {
   const changes = fc.array(fc.tuple(fc.nat(2), fc.boolean()));
   const property = fc.property(changes, (all) => {
     const map = new Map<number, ActualSlots>();

@@ -49,7 +49,7 @@ class OneIndex implements ReadonlyMap<number, ActualSlots> {
   }
 }
 
-/** Sets or removes one index. The result may be another object. Undefined: no index is left. */
+/** Sets or removes one index. May return a different object, or undefined if no index is left. */
 export function withIndex(
   known: Indexes | undefined,
   index: number,

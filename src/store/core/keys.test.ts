@@ -25,7 +25,7 @@ test.each([
   [leaderKey, { kind: 'leader' }],
   [serverKey('a'), { kind: 'server', server: 'a' }],
   [eventKey(7.9, 'x'), { kind: 'event', id: '0000000000007-x' }],
-])('%s means what it was spelled from', (key, meaning) => {
+])('parses %s back into its parts', (key, meaning) => {
   expect(parseKey(key)).toEqual(meaning);
 });
 
@@ -47,7 +47,7 @@ test.each([
   '/skep/v1/cell/a/spec/x',
   '/skep/v1/brain/follower',
   '/skep/v1/auth/ca',
-])('%j is none of ours, or not one that this version reads', (key) => {
+])('ignores the foreign or unsupported key %j', (key) => {
   expect(parseKey(key)).toBeUndefined();
 });
 

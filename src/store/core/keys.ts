@@ -20,7 +20,7 @@ export type Key =
 
 export type KeyOf<K extends Key['kind']> = Extract<Key, { kind: K }>;
 
-/** By kind: the parts of its path. */
+/** Path segments by record kind. */
 const partsOf = new Map<string, readonly string[]>(
   Object.entries(kindRows).flatMap(([kind, { path }]) =>
     path === undefined ? [] : [[kind, path.split('/')]],
@@ -40,7 +40,7 @@ export function keyOf<K extends KindWith<'path'>>(kind: K, fields: KeyFields<K>)
   );
 }
 
-/** The keys of LRPs and instances are spelled directly, because each pass of the brain needs many. */
+/** LRP and instance keys are built directly for speed, because each brain pass needs many. */
 export const desiredKey = (guid: ProcessGuid): string => `${root}desired/${guid}`;
 
 export const definitionKey = (guid: ProcessGuid, number: number): string =>
@@ -59,7 +59,7 @@ export const edgeSettingsKey = keyOf('edgeSettings', {});
 export const taskKey = (guid: TaskGuid): string => keyOf('task', { guid });
 export const secretKey = ({ kind, name }: SecretId): string => `${root}${kind}/${name}`;
 export const fileContentPrefix = `${root}content/`;
-/** `parseKey` does not know these keys, so no replica holds a value. */
+/** `parseKey` ignores these keys, so replicas never hold the values. */
 export const secretValueKey = ({ kind, name }: SecretId, version: number): string =>
   kind === 'secret' ? sealedKey(kind, `${name}/${version}`) : `${fileContentPrefix}${name}/${version}`;
 export const volumeKey = ({ domain, name }: VolumeId): string => keyOf('volume', { domain, name });
@@ -68,12 +68,12 @@ export const presenceKey = (cellId: CellId): string => keyOf('presence', { cellI
 export const cellSpecKey = (cellId: CellId): string => keyOf('cellSpec', { cellId });
 export const applicationKey = (name: string): string => keyOf('application', { name });
 export const revisionPrefix = `${root}revision/`;
-/** `parseKey` does not know these keys: servers read a revision when they need it. */
+/** `parseKey` ignores these keys. Servers read revisions on demand. */
 export const revisionKey = (name: string, number: number): string => `${revisionPrefix}${name}/${number}`;
 export const domainKey = (name: string): string => keyOf('domain', { name });
-/** `parseKey` does not know these: servers read them when a cell pulls. */
+/** `parseKey` ignores these keys. Servers read them when a cell pulls an image. */
 export const registryPrefix = `${root}registry/`;
-/** In the key of a sealed value, a "/" begins its version. */
+/** Escapes "/", which introduces the version in a sealed value's key. */
 const placeName = (place: string): string => place.replaceAll('/', '%2F');
 export const registryKey = (place: string): string => `${registryPrefix}${placeName(place)}`;
 export const loginKey = (place: string): string => sealedKey('login', placeName(place));
@@ -98,16 +98,16 @@ export const tokenPrefix = `${root}auth/token/`;
 export const userPrefix = `${root}auth/user/`;
 /** The newest certificate of each host, by name. */
 export const hostPrefix = `${root}auth/host/`;
-/** Has no content. The hosts that nobody has removed or forgotten, by name. Older releases write none. */
+/** Empty marker keys for the hosts that have not been removed or forgotten. Older releases do not write them. */
 export const memberPrefix = `${root}auth/member/`;
 export const certificatePrefix = `${root}auth/certificate/`;
 export const revokedKey = (serial: string): string => keyOf('revoked', { serial });
 
-/** How far a change of the CAs is. Every server follows it. */
+/** The progress of a CA rotation. Every server watches it. */
 export const trustKey = keyOf('trust', {});
-/** What each host has confirmed of it, by name. */
+/** Each host's confirmation of the rotation, by host name. */
 export const trustConfirmationPrefix = `${root}auth/confirmed/`;
-/** The server that restarts its etcd now, under a lease. Only one does so at a time. */
+/** A leased lock that lets only one server restart its etcd at a time. */
 export const etcdTurnKey = `${root}auth/etcd-turn`;
 
 /** The keys that encrypt secrets, wrapped for each server. */
@@ -129,21 +129,21 @@ export const sealedKey = (
     | 'git',
   name: string,
 ): string => `${sealedPrefix}${kind}/${name}`;
-/** The DNS provider that proves wildcards, with its token. */
+/** The DNS provider for wildcard certificate challenges, with its token. */
 export const dnsProviderKey = sealedKey('dns', 'provider');
 /** The target, password and keys of a volume's backups, or of another repository during a restore from it. */
 export const backupKeysKey = (kind: 'backup' | 'restore', { domain, name }: VolumeId): string =>
   sealedKey(kind, `${domain}:${name}`);
 export const clusterBackupKey = keyOf('clusterBackup', {});
-/** The login and the passwords of its target. No volume has this key, because theirs hold a ":". */
+/** Credentials for the cluster backup target. Cannot collide with a volume's key, which contains ":". */
 export const clusterBackupKeysKey = sealedKey('backup', 'target');
 
-/** Has no content. copy-check.ts writes it so that a change arrives. `parseKey` does not know it. */
+/** A marker that copy-check.ts writes to trigger a watch event. `parseKey` ignores it. */
 export const markKey = `${root}mark`;
 
 /**
- * Has no content. Whoever takes a name or a port writes it, so two who take the same one at once conflict. Many names
- * share one key, so nobody has to delete these. `parseKey` does not know them.
+ * A marker written when claiming a name or port, so that concurrent claims conflict. Names hash to a fixed set of keys,
+ * which never need cleanup. `parseKey` ignores them.
  */
 export function turnKey(name: string): string {
   let hash = 0;
@@ -152,7 +152,7 @@ export function turnKey(name: string): string {
 }
 
 export const pushedImagePrefix = `${root}image/`;
-/** What was pushed under a name. `parseKey` does not know these keys. */
+/** The image pushed under a name. `parseKey` ignores these keys. */
 export const pushedImageKey = (image: string, application?: string): string =>
   `${pushedImagePrefix}${application === undefined ? '' : `@${application}/`}${fullImageName(image)}`;
 
@@ -163,7 +163,7 @@ export function eventKey(at: number, unique: string): string {
   return `${eventPrefix}${String(Math.floor(at)).padStart(13, '0')}-${unique}`;
 }
 
-/** What a key stands for. Undefined when it is not a key that the replica reads. */
+/** Returns undefined for keys that the replica does not track. */
 export function parseKey(key: string): Key | undefined {
   if (!key.startsWith(root)) return undefined;
   if (key.startsWith(actualPrefix)) return parseActual(key);
@@ -187,7 +187,10 @@ function matching(kind: string, path: readonly string[], parts: readonly string[
   return key as Key;
 }
 
-/** The name of a route may have slashes. Secrets and files are one kind. An event does not hold its id. */
+/**
+ * Parses the irregular keys: route names may contain slashes, secrets and files share a kind, and events do not store
+ * their ID.
+ */
 function parseWithoutPath([first, ...rest]: readonly string[]): Key | undefined {
   const [name] = rest;
   if (!name) return undefined;

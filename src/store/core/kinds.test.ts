@@ -34,7 +34,7 @@ const released: [KindWith<'path'>, object, string][] = [
   ['trust', {}, 'auth/trust'],
 ];
 
-test.each(released)('a key of kind %s is spelled and read as before', (kind, fields, path) => {
+test.each(released)('the key format of kind %s is unchanged', (kind, fields, path) => {
   expect(keyOf(kind, fields as never)).toBe(`/skep/v1/${path}`);
   expect(parseKey(root + path)).toEqual({ kind, ...fields });
   expect(parseKey(`${root}${path}/more`)).toBeUndefined();
@@ -48,11 +48,11 @@ test.each(released)('a record of kind %s is misplaced when a field contradicts i
 });
 
 test.each(['definition/web/0', 'definition/web/01', 'definition/web/#number', 'task/', 'volume//data'])(
-  '%s does not fit its path',
+  'rejects the malformed key %s',
   (path) => expect(parseKey(root + path)).toBeUndefined(),
 );
 
-test('no row takes the keys of another, and no field of a key hides its kind', () => {
+test('key paths do not overlap, and none has a field named kind', () => {
   for (const [kind, { path }] of Object.entries(kindRows)) {
     if (path === undefined) continue;
     expect(parseKey(root + path.replace(/[:#]\w+/g, '1'))?.kind).toBe(kind);
@@ -60,14 +60,14 @@ test('no row takes the keys of another, and no field of a key hides its kind', (
   }
 });
 
-test('the keys that are spelled by hand agree with the rows', () => {
+test('hand-built keys match the kinds table', () => {
   const guid = 'web' as never;
   expect(desiredKey(guid)).toBe(keyOf('desired', { guid }));
   expect(keyOf('strayEnd', { guid }).startsWith(strayPrefix)).toBe(true);
   expect(keyOf('strays', { cellId: 'a' as never }).startsWith(strayPrefix)).toBe(true);
 });
 
-test('a row gives its records a place in the state, and sets its flag', () => {
+test("stores a record in its row's state property and sets the touched flag", () => {
   const state = new MutableState();
   const key = keyOf('revoked', { serial: '0f' });
   const value = { v: 1, serial: '0f', name: 'ann', at: 1, by: 'root' };

@@ -1,4 +1,4 @@
-/** One row for each kind of record. Its key, its codec and its place in the state follow from the row. */
+/** One row per record kind, which determines its key, its codec and where it is held in the state. */
 
 import type { z } from 'zod';
 import { type ActualLrp, actualLrpSchema } from '../../model/actual-lrp.ts';
@@ -36,26 +36,26 @@ import { discardSchema, volumeSchema } from '../../model/volume.ts';
 
 export interface KindRow {
   /**
-   * The key below the root. `:name` is a text field of the record, and `#number` a whole number from 1 on. A record
-   * whose fields contradict its key counts as corrupt. Absent: keys.ts spells the key by hand.
+   * The key relative to the root. `:name` is a string field of the record, and `#number` a positive integer. A record
+   * that contradicts its key is corrupt. If omitted, keys.ts builds the key by hand.
    */
   readonly path?: string;
   readonly schema: z.ZodType;
   /**
-   * The property of `ClusterState` that holds the records. A path without fields gives one record or undefined. One
-   * field gives a map by that field, and more give a map by the whole key. Absent: fold.ts keeps them, with indexes.
+   * The `ClusterState` property for these records: a single record if the path has no fields, a map by field if it has
+   * one, or a map by full key. If omitted, fold.ts stores and indexes them.
    */
   readonly state?: string;
   /** The flag of `Touched` that a change sets. */
   readonly touches?: string;
   /**
-   * The format of a record before capabilities raise it. Absent: 1. A new kind needs none, because older releases do
-   * not read its keys.
+   * The record's format before capabilities raise it. Defaults to 1. New kinds need none, because older releases do not
+   * read their keys.
    */
   readonly format?: (record: never) => number;
   /** The format of the first release that reads this kind, from 3 on. A rollback to an earlier one would lose it. */
   readonly since?: number;
-  /** Why nothing breaks when an older release cannot read such a record. Absent: the record stops a rollback. */
+  /** Why it is safe for an older release to ignore these records. If omitted, they block a rollback. */
   readonly olderMayIgnore?: string;
 }
 
@@ -89,7 +89,7 @@ export const recordKinds = {
   },
   /** Restarts and updates in progress, and those that ended a short while ago. */
   rollout: { path: 'rollout/:guid', schema: rolloutSchema, state: 'rollouts' },
-  /** What the registry has said about the watched image of an LRP. */
+  /** The latest registry results for an LRP's watched image. */
   imageWatch: {
     path: 'image-watch/:guid',
     schema: imageWatchSchema,
@@ -116,14 +116,14 @@ export const recordKinds = {
   routeCertificate: { path: 'https/certificate/:name', schema: routeCertificateSchema, touches: 'edge' },
   httpsSettings: { path: 'https/settings', schema: httpsSettingsSchema, touches: 'edge' },
   presence: { path: 'cell/:cellId/presence', schema: cellPresenceSchema },
-  /** Operators' settings of a cell, also of one that is not present. */
+  /** Operator settings for a cell, even if it is offline. */
   cellSpec: {
     path: 'cell/:cellId/spec',
     schema: cellSpecSchema,
     state: 'cellSpecs',
     format: (spec: object) => twoIf('labels' in spec),
   },
-  /** Operators' settings of the brain. Absent: the defaults. */
+  /** Operator settings for the brain. Defaults apply if the record is missing. */
   settings: {
     path: 'brain/settings',
     schema: brainSettingsSchema,
@@ -136,9 +136,9 @@ export const recordKinds = {
   roster: { path: 'brain/roster', schema: rosterSchema, state: 'roster' },
   /** The moves of a rebalance that is under way. */
   rebalance: { path: 'brain/rebalance', schema: rebalanceSchema, state: 'rebalance' },
-  /** When the store was restored from a backup. Absent: never. */
+  /** When the store was restored from a backup, if ever. */
   restored: { path: 'brain/restored', schema: restoredSchema, state: 'restored' },
-  /** When the cluster came back on new hosts. Absent: never. */
+  /** When the cluster was recovered onto new hosts, if ever. */
   recovery: { path: 'brain/recovery', schema: recoverySchema, since: 4, state: 'recovery' },
   /** What the brain knows of the servers' health. Absent until a leader has written it. */
   quorum: { path: 'brain/quorum', schema: quorumSchema, state: 'quorum' },
@@ -161,7 +161,7 @@ export const recordKinds = {
     state: 'rehearsals',
     touches: 'rehearsals',
   },
-  /** What the users of one application may use beyond its own things. */
+  /** Resources outside an application that its users may access. */
   grants: {
     path: 'grants/:application',
     schema: grantsSchema,
@@ -184,7 +184,7 @@ export const recordKinds = {
     state: 'alertMutes',
     touches: 'alerts',
   },
-  /** What fires, and which channel has got which message. */
+  /** Firing alerts, and their delivery state per channel. */
   alertState: {
     path: 'alert/state',
     schema: alertStateSchema,
@@ -194,7 +194,7 @@ export const recordKinds = {
   },
   follow: { path: 'follow/:name', schema: followSchema, since: 3, state: 'follows', touches: 'follows' },
   sink: { path: 'sink/:name', schema: sinkSchema, since: 3, state: 'sinks', touches: 'sinks' },
-  /** Where and when the whole cluster is backed up. Absent: nowhere. */
+  /** The cluster backup target and schedule, if configured. */
   clusterBackup: {
     path: 'backup/target',
     schema: clusterBackupSchema,
@@ -207,10 +207,10 @@ export const recordKinds = {
   server: { path: 'server/:server', schema: serverSchema, state: 'servers', touches: 'servers' },
   /** A certificate that was revoked. */
   revoked: { path: 'auth/revoked/:serial', schema: revocationSchema, state: 'revoked', touches: 'revoked' },
-  /** How far a change of the CAs is. Absent: there was none. */
+  /** The progress of the latest CA rotation, if any. */
   trust: { path: 'auth/trust', schema: trustSchema, state: 'trust', touches: 'trust' },
   event: { schema: clusterEventSchema, olderMayIgnore: 'it is history' },
-  /** No server's copy holds revisions, so `parseKey` does not know their keys. */
+  /** Replicas do not hold revisions, so `parseKey` ignores their keys. */
   revision: { schema: revisionSchema, olderMayIgnore: 'the LRPs have what runs now' },
 } as const satisfies Record<string, KindRow>;
 
@@ -225,7 +225,7 @@ export type KindWith<Column extends keyof KindRow> = {
   [K in Kind]: Column extends keyof Rows[K] ? K : never;
 }[Kind];
 
-/** What the row of a kind says in a column. */
+/** The type of a column in a kind's row. */
 export type KindColumn<K extends Kind, Column extends keyof KindRow> = Rows[K][Column & keyof Rows[K]];
 
 export type RecordOf<K extends Kind> = z.infer<Rows[K]['schema']>;
@@ -237,14 +237,14 @@ export type FieldsIn<Path> = Path extends `${infer First}/${infer Rest}`
     ? [Field]
     : [];
 
-/** The fields of a record that its key has. A name that the schema lacks gets a type that no value has. */
+/** The record fields that appear in its key. A field that is not in the schema resolves to `never`. */
 export type KeyFields<K extends Kind> = {
   readonly [F in FieldsIn<KindColumn<K, 'path'>>[number] & string]: RecordOf<K>[F & keyof RecordOf<K>];
 };
 
 export const isField = (part: string): boolean => part.startsWith(':') || part.startsWith('#');
 
-/** By kind: the names of the fields in its path. */
+/** The field names in each kind's path. */
 export const fieldsInKey: ReadonlyMap<string, readonly string[]> = new Map(
   Object.entries(kindRows).map(([kind, { path = '' }]) => [
     kind,

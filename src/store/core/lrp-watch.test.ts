@@ -1,4 +1,4 @@
-/** Groups kept up record by record equal those made anew, whatever came and went. */
+/** Tests that incrementally maintained groups match those computed from scratch. */
 import { describe, expect, test } from 'vitest';
 import {
   type ActualChange,
@@ -17,7 +17,7 @@ const running = { state: 'RUNNING', cellId: 'a', routable: true } as const;
 const noPlace = { placementError: { message: 'insufficient resources', cells: 1, counts: {} } };
 const claimed = { state: 'CLAIMED', cellId: 'a' } as const;
 
-/** One LRP of as many instances as it is given records, and where it belongs. */
+/** Returns the group of an LRP that has one instance per given record. */
 function groupOf(records: readonly ActualChange[], after: number): string {
   const desired = [buildDesired({ instances: records.length })];
   const { state } = stateReplica({
@@ -56,7 +56,7 @@ describe('an LRP', () => {
   ])('%s', (_what, records, after, group) => expect(groupOf(records, after)).toBe(group));
 });
 
-test('an LRP needs nobody while an old instance serves until the new one is ready', () => {
+test('does not flag an LRP whose old instance serves until the new one is ready', () => {
   const old = { ...running, presence: 'EVACUATING', instanceGuid: 'old' } as const;
   const actual = [buildActual(claimed), buildActual(old)];
   const { state } = stateReplica({ desired: [buildDesired()], actual });
@@ -72,7 +72,7 @@ test('an LRP is down at once when its only instance was on a lost cell', () => {
   expect(brief(state.lrpWatch.at(builtAt))).toBe('down web');
 });
 
-test('a stopped or removed LRP needs nobody, and what is well again is forgotten', () => {
+test('does not flag a stopped, removed or recovered LRP', () => {
   const replica = stateReplica({ desired: [buildDesired()], actual: [buildActual(noPlace)] });
   const now = () => brief(replica.state.lrpWatch.at(builtAt));
   expect(now()).toBe('down web');
@@ -108,7 +108,7 @@ function someRecord(rng: Rng): ClusterRecords {
 }
 
 test.each(Array.from({ length: 20 }, (_, seed) => seed))(
-  'whatever comes, the groups are right: seed %i',
+  'incremental groups match a rebuild after random changes: seed %i',
   (seed) => {
     const rng = seededRng(seed);
     const replica = stateReplica();
@@ -127,7 +127,7 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
           ),
         ),
       });
-      // No record says that an instance was ready, so a fresh copy counts its LRP as starting.
+      // Past readiness is not stored, so a fresh replica treats the LRP as starting.
       const wasReady = [...desired.keys()].some((guid) =>
         [0, 1, 2].some((index) => replica.state.lrpWatch.unreadySince(guid, index) !== undefined),
       );

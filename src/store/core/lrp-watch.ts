@@ -1,6 +1,6 @@
 /**
- * Which LRPs need somebody, for the first line of the terminal UI. It holds only those that are not well. A changed
- * record costs one step, however many instances there are.
+ * Tracks the LRPs that need attention, for the terminal UI's status line. Only unhealthy LRPs are stored, and each
+ * record change takes constant time.
  */
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -13,38 +13,38 @@ import type { ActualSlots, Versioned } from './versioned.ts';
 
 interface Unhealthy {
   wanted: number;
-  /** Wanted instances that do not serve. Below 0 while some stop. */
+  /** Desired instances that are not serving. Negative while surplus instances are stopping. */
   missing: number;
-  /** How many indexes have each trouble. `hard` are all but `unready` and `moving`. `recovered`: it has a `recoveredAt`. */
+  /** Index counts by problem. `hard` excludes `unready` and `moving`. `recovered` counts those with a `recoveredAt`. */
   readonly count: { hard: number; unready: number; recovered: number; moving: number };
-  /** When the last one of `recovered` began to run again. */
+  /** When an instance last recovered from a crash. */
   recoveredAt: Millis;
-  /** Made when the first index needs it. */
+  /** Allocated lazily. */
   troubled?: Set<number>;
   crashedOften?: Set<number>;
-  /** When each index that was ready began to fail its check. No record says so, so a new copy of the state lacks it. */
+  /** When each previously ready index started failing its check. Not stored, so a fresh replica does not have it. */
   unreadyAt?: Map<number, Millis>;
 }
 
-/** Where to look for the reason of a problem. */
+/** The indexes to inspect for the cause of a problem. */
 interface UnhealthyIndexes {
-  /** Without those that only start, or run again after a crash. */
+  /** Excludes indexes that are only starting, or have recovered from a crash. */
   readonly troubled: Iterable<number>;
   readonly crashedOften: Iterable<number>;
 }
 
-/** Some LRPs. Reading only the first of `all` costs nothing for the others. */
+/** A group of LRPs. `all` is lazy, so reading the first few is cheap. */
 export interface LrpGroup {
   readonly count: number;
   readonly all: Iterable<ProcessGuid>;
 }
 
 export interface LrpsNow {
-  /** Nothing of them is ready. */
+  /** LRPs with no ready instance. */
   readonly down: LrpGroup;
-  /** They work, but not as they should. */
+  /** LRPs that are serving but degraded. */
   readonly shaken: LrpGroup;
-  /** They are simply on their way. */
+  /** Number of LRPs that are starting normally. */
   readonly starting: number;
 }
 
@@ -52,10 +52,10 @@ export class LrpWatch {
   readonly #unwell = new Map<ProcessGuid, Unhealthy>();
   readonly #down = new Set<ProcessGuid>();
   readonly #shaken = new Set<ProcessGuid>();
-  // Time decides what becomes of these.
-  /** Since when an LRP starts. */
+  // The LRPs in these two maps are classified by elapsed time.
+  /** When each LRP began starting. */
   readonly #starting = new Map<ProcessGuid, Millis>();
-  /** When an instance of it came back after a crash. */
+  /** When an instance of each LRP last recovered from a crash. */
   readonly #recovered = new Map<ProcessGuid, Millis>();
 
   /** The LRPs that lack an instance, or have one with a problem. */
@@ -63,7 +63,7 @@ export class LrpWatch {
     return this.#unwell;
   }
 
-  /** The definition of an LRP has changed. */
+  /** Handles a change to an LRP's desired state. */
   desired(guid: ProcessGuid, before: DesiredLrp | undefined, after: DesiredLrp | undefined): void {
     const wanted = wantedOf(after);
     const more = wanted - wantedOf(before);
@@ -74,8 +74,8 @@ export class LrpWatch {
   }
 
   /**
-   * The records of one index have changed.
-   * @param lrps asked only when something is different
+   * Handles a change to one index's records.
+   * @param lrps only read if the index's condition changed
    */
   index(
     guid: ProcessGuid,
@@ -109,12 +109,12 @@ export class LrpWatch {
       this.#starting.set(guid, Math.min(startsSince, record?.since ?? startsSince));
   }
 
-  /** Since when some of its instances have been starting, without a break. */
+  /** Returns when the LRP's current, uninterrupted starting period began. */
   startingSince(guid: ProcessGuid): Millis | undefined {
     return this.#starting.get(guid);
   }
 
-  /** Undefined: the instance was never ready, or this server has not seen that. */
+  /** Returns undefined unless this server saw the instance lose readiness. */
   unreadySince(guid: ProcessGuid, index: number): Millis | undefined {
     return this.#unwell.get(guid)?.unreadyAt?.get(index);
   }
@@ -129,7 +129,7 @@ export class LrpWatch {
     return Math.max(0, this.#unwell.get(guid)?.missing ?? 0);
   }
 
-  /** Takes as many steps as LRPs start now or came back after a crash. */
+  /** Linear in the number of starting or recently recovered LRPs. */
   at(now: Millis): LrpsNow {
     const down: ProcessGuid[] = [];
     const shaken: ProcessGuid[] = [];
@@ -141,7 +141,7 @@ export class LrpWatch {
         unhealthy.count.recovered > 0 &&
         now - unhealthy.recoveredAt < defaults.crashResetAfterMs;
 
-      // An instance that was ready has started, however young it is.
+      // An instance that has been ready is no longer starting, regardless of its age.
       const hasFailed = hasCrashed || (unhealthy?.unreadyAt?.size ?? 0) > 0;
       if (now - since < defaults.startLateMs && !hasFailed) continue;
       const isDown = unhealthy !== undefined && unhealthy.missing >= unhealthy.wanted;
@@ -196,7 +196,7 @@ export class LrpWatch {
 
 const wantedOf = (lrp: DesiredLrp | undefined): number => (lrp === undefined ? 0 : wantedInstances(lrp));
 
-/** The same container was ready a moment ago, and Skep has not turned clients away from it. */
+/** Whether the same container was ready before this change, and Skep did not take it out of rotation. */
 function wasReady(before: ActualSlots | undefined, record: ActualLrp): boolean {
   const old = before?.ordinary?.value;
   const isSame = old?.instanceGuid === record.instanceGuid && old?.since === record.since;
@@ -222,7 +222,7 @@ function conditionOf(slots: ActualSlots | undefined): Condition {
   return { trouble, isServing: serves(records), recoveredAt };
 }
 
-/** A start counts as missing only. A move is no trouble while the old instance serves. */
+/** A starting instance is only tallied as missing. A move is harmless while the old instance serves. */
 function tally({ count }: Unhealthy, { trouble, recoveredAt }: Condition, sign: 1 | -1): void {
   if (recoveredAt !== undefined) count.recovered += sign;
   if (isUnhealthy(trouble)) count[trouble === 'unready' || trouble === 'moving' ? trouble : 'hard'] += sign;

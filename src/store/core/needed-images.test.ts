@@ -16,7 +16,7 @@ function needed(state: ReturnType<typeof buildState>, asked: readonly string[]) 
   }
 }
 
-test('the newest two definitions need their images, and so does what instances run or should run', () => {
+test('retains images for the latest two definitions, and for running and desired ones', () => {
   const web = 'web' as ProcessGuid;
   const definitions = [1, 2, 3, 4, 5].map((generation) =>
     inlineDefinition(buildDesired({ image: `web:${generation}`, generation }), 'ann'),
@@ -40,7 +40,7 @@ test('the newest two definitions need their images, and so does what instances r
   expect(needed(newer, asked).older).toEqual(['web:1', 'web:3']);
 });
 
-test('other LRPs and tasks need theirs, and what is removed or over needs none', () => {
+test('retains images for LRPs and pending tasks, but not removed or completed ones', () => {
   const state = buildState({
     desired: [
       buildDesired({ guid: 'pinned', image: 'a:1', imageDigest: digest }),

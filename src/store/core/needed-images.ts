@@ -1,4 +1,4 @@
-/** Which images the cluster still needs. Cells ask before they remove any. */
+/** Which images the cluster still needs. Cells check this before removing any. */
 
 import type { Defined } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -10,12 +10,12 @@ import { nextStartsOn } from './next-starts.ts';
 import type { ClusterState } from './state.ts';
 import { lrpsMounting, volumesOn } from './volumes.ts';
 
-/** So that an LRP can go back while its registry is away. */
+/** Lets an LRP roll back while its registry is unreachable. */
 const definitionsWithImage = 2;
 
 /**
- * Those among `asked` that an LRP or a task needs, and those that only older definitions name. There may be many LRPs,
- * so this pauses after each.
+ * Returns the images in `asked` that an LRP or task needs, and those that only older definitions use. Yields after each
+ * LRP, because there may be many.
  */
 export function* neededImages(
   state: ClusterState,
@@ -51,7 +51,7 @@ export function imagesForMove(state: ClusterState, volumes: readonly VolumeId[])
   return [...new Set(lrpsMounting(state, volumes).flatMap(imagesToRun))];
 }
 
-/** The images that the instances and tasks of a cell name, and those of instances that it will start. */
+/** Returns the images used by a cell's instances and tasks, and by instances that it will start. */
 export function imagesOfCell(state: ClusterState, cellId: CellId): string[] {
   const lrps = [...(state.claimsByCell.get(cellId)?.values() ?? [])].map(({ record }) =>
     lrpOf(state, record.value),
@@ -72,7 +72,7 @@ export function imagesOfCell(state: ClusterState, cellId: CellId): string[] {
   return [...new Set([...named, ...imagesForMove(state, coming)])];
 }
 
-/** The newest two, the one that should run, and all that instances run. */
+/** Returns the latest two definitions, the desired one and all running ones. */
 function definitionsInUse(state: ClusterState, desired: DesiredLrp): readonly Defined[] {
   const { guid, epoch } = desired;
   const known = state.definitions.get(guid);

@@ -19,7 +19,7 @@ const namesOn = (lrp: Member, zone: string): string[] =>
     networkZone(name) === zone ? [...serviceNames(lrp), ...aliases] : [],
   );
 
-/** For each name that an older LRP has on a network of this one: where the name leads. */
+/** Returns a warning for each name that an older LRP already uses on one of this LRP's networks. */
 export function takenNames({ desired }: Pick<ClusterState, 'desired'>, lrp: Member): string[] {
   if (lrp.networks === undefined) return [];
   const since = desired.get(lrp.guid)?.value.createdAt ?? Infinity;

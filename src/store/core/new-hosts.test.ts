@@ -29,7 +29,7 @@ function moved<K extends Kind>(kind: K, key: string, record: RecordOf<K>): Recor
 
 const movedVolume = (volume: Volume) => moved('volume', volumeKey(volume), volume);
 
-test('a volume that had data is held without a home, and its old copy can never count again', () => {
+test('holds a volume that had data, clears its home and invalidates its old copies', () => {
   const standby = { id: 's', kind: 'standby', cellId: old, epoch: 1, at: 1 } as const;
   const before = buildVolume('shop/data', old, { sets: [standby], restoredEpoch: 1 });
   const after = movedVolume(before);
@@ -39,7 +39,7 @@ test('a volume that had data is held without a home, and its old copy can never 
   expect(after?.data).not.toBe(before.data);
 });
 
-test('only a volume that never had data may start empty, and one with a driver stays as it is', () => {
+test('only lets unused volumes start empty, and leaves volumes with a driver unchanged', () => {
   expect(movedVolume(buildVolume('fresh', old, { isNew: true }))?.hold).toBeUndefined();
   const filling = buildVolume('filling', old, {
     isNew: true,
@@ -50,14 +50,14 @@ test('only a volume that never had data may start empty, and one with a driver s
   expect(movedVolume(shared)).toEqual(shared);
 });
 
-test('the volume of a host gets the name of its heir', () => {
+test('renames a per-host volume after the replacement host', () => {
   const volume = buildVolume('cache.old', old);
   const put = onNewHosts({ key: volumeKey(volume), value: encode('volume', volume) }, move, 1);
   expect(put?.key).toBe(volumeKey({ domain: 'default', name: 'cache.new' }));
   expect(movedVolume(volume)).toMatchObject({ name: 'cache.new', backedUpAs: { name: 'cache.old' } });
 });
 
-test('constraints and edge hosts name the heir', () => {
+test('rewrites constraints and edge hosts to the replacement host', () => {
   const constraints = [
     'node.hostname==OLD',
     'node.id != old',
@@ -75,7 +75,7 @@ test('constraints and edge hosts name the heir', () => {
   expect([edge('old', 'other'), edge('other')]).toEqual([['new'], undefined]);
 });
 
-test('no record places anything on an old host, and what has completed stays so', () => {
+test('removes all placements on old hosts and keeps completed work completed', () => {
   const records = clusterRecords({
     actual: [
       buildActual({ state: 'RUNNING', cellId: old, home: old, definition: 3 }),
@@ -97,7 +97,7 @@ test('no record places anything on an old host, and what has completed stays so'
   ]);
 });
 
-test('the names of old hosts are free, and the certificates of users stay', () => {
+test('frees the old host names and keeps user certificates', () => {
   const kept = (key: string, roles: string[]) => {
     const record = {
       v: 1,
@@ -116,7 +116,7 @@ test('the names of old hosts are free, and the certificates of users stay', () =
   expect(kept(`${certificatePrefix}1`, ['admin'])).toBe(true);
 });
 
-test('the hold advises only what is possible, and a drill calls no host lost', () => {
+test('only suggests available remedies, and does not call a host lost in a drill', () => {
   const last = { id: 'abcd1234', at: 1, volume: 'data', bytes: 1, writers: [], addedBytes: 1, pauseMs: 1 };
   const backup = { ...backupDefaults, target: 's3:nas/all', since: 1, last };
   const [bare, saved] = [buildVolume('data', old), buildVolume('data', old, { backup })];

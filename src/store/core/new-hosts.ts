@@ -1,6 +1,6 @@
 /**
- * What becomes of the records of a backup when all its hosts are lost. Nothing names an old host afterwards, and no
- * volume that had data can start empty.
+ * Rewrites a backup's records for recovery onto new hosts. Afterwards nothing is assigned to an old host, and no volume
+ * that had data can start empty.
  */
 import { type ActualLrp, awaitingHome } from '../../model/actual-lrp.ts';
 import { certificateSchema } from '../../model/auth.ts';
@@ -44,12 +44,12 @@ function placed<T extends { readonly placement?: PlacementRules | undefined }>(w
 }
 
 function movedLrp(lrp: DesiredLrp, { heirs }: Moving): DesiredLrp {
-  // The brain finds out again which cells fit.
+  // The brain recomputes the eligible cells.
   const { cells: _lost, ...rest } = placed(lrp, heirs);
   return lrp.everyCell === true ? { ...rest, instances: 0 } : rest;
 }
 
-/** What has completed, or waits for a person, must not run again. */
+/** Instances that have completed or need a manual restart must not run again. */
 function movedInstance(instance: ActualLrp, { now }: Moving): ActualLrp | undefined {
   const { home: _home, imageData: _data, ...rest } = instance;
   if (instance.presence !== 'ORDINARY') return undefined;
@@ -67,7 +67,7 @@ function movedSchedule(schedule: Schedule, { heirs }: Moving): Schedule {
   return job.kind === 'like' ? { ...schedule, job: { ...job, change: placed(job.change, heirs) } } : schedule;
 }
 
-/** Without an heir, the servers take the clients. */
+/** If no edge host has a replacement, the servers become the edge hosts. */
 function movedEdge({ hosts = [], ...rest }: EdgeSettings, { heirs }: Moving): EdgeSettings {
   const next = [...new Set(hosts.flatMap((host) => heirOf(heirs, host) ?? []))];
   return next.length === 0 ? rest : { ...rest, hosts: next };
@@ -77,10 +77,13 @@ function movedEdge({ hosts = [], ...rest }: EdgeSettings, { heirs }: Moving): Ed
 export const hadData = ({ driver, isNew, hold }: Volume): boolean =>
   driver === undefined && (isNew !== true || hold !== undefined);
 
-/** Why the volume has no data, and what a person can do. The home of a drill's volume lives, and a drill takes no other data. */
+/**
+ * Explains why the volume has no data and how to fix it. In a drill, the original host is still alive and no other data
+ * can be supplied.
+ */
 function lackOf(volume: Volume, home: string | undefined, { drillOf }: Moving) {
   if (drillOf !== undefined) {
-    // A command without the context of the drill would go to the living cluster.
+    // Suggest no command, because without the drill's context it would run against the live cluster.
     const reason = 'the restore drill has no data for this volume';
     return { reason, text: reason };
   }
@@ -107,12 +110,12 @@ function movedVolume(volume: Volume, moving: Moving): Volume {
   };
   if (!hadData(volume)) return homeless;
 
-  // As after a restore that has failed: only new data or a person lifts the hold.
+  // As after a failed restore, only new data or an operator releases the hold.
   const { reason, text } = lackOf(homeless, home, moving);
   return {
     ...homeless,
     isNew: true,
-    // An old host that is added later must not take its copy for the active one.
+    // An old host that rejoins later must not mistake its copy for the active one.
     data: `recovered-${moving.now}-${volume.id}`.slice(0, 64),
     epoch: epoch + 1,
     hold: { text, since: moving.now },
@@ -120,7 +123,7 @@ function movedVolume(volume: Volume, moving: Moving): Volume {
   };
 }
 
-/** The password of a target of its own is sealed under the old name, so that target does not follow. */
+/** Renaming drops the volume's own backup target, because its password is sealed under the old name. */
 function renamed(volume: Volume, { renames }: Moving): Volume {
   const { domain, name, backedUpAs = { domain, name }, backup, ...rest } = volume;
   const next = Object.hasOwn(renames, volumeText(volume)) ? renames[volumeText(volume)] : undefined;
@@ -129,7 +132,7 @@ function renamed(volume: Volume, { renames }: Moving): Volume {
 
 type Change<K extends Kind> = (record: RecordOf<K>, moving: Moving) => RecordOf<K> | undefined;
 
-/** The other kinds name no host, or only in their history. */
+/** Other kinds only mention hosts in their history, if at all. */
 const changes: { readonly [K in Kind]?: Change<K> | 'goes' } = {
   desired: movedLrp,
   definition: (definition, { heirs }) => placed(definition, heirs),
@@ -155,7 +158,10 @@ const changes: { readonly [K in Kind]?: Change<K> | 'goes' } = {
   recovery: 'goes',
 };
 
-/** Servers refuse these. A record would only list them as valid, and keep their names taken. */
+/**
+ * Matches old hosts' credentials. Servers reject them, so their records would only show them as valid and keep the
+ * names taken.
+ */
 function isOfHost({ key, value }: Put): boolean {
   if ([hostPrefix, memberPrefix, trustConfirmationPrefix].some((prefix) => key.startsWith(prefix)))
     return true;
@@ -176,11 +182,11 @@ function changed<K extends Kind>(kind: K, put: Put, moving: Moving): Put | undef
   return next && { key: kind === 'volume' ? volumeKey(next as Volume) : put.key, value: encode(kind, next) };
 }
 
-/** The record in the store of the new hosts. Undefined: it has none. */
+/** Returns the record to write to the recovered store, or undefined to drop it. */
 export const onNewHosts = (put: Put, move: Move, now: Millis): Put | undefined =>
   isOfHost(put) ? undefined : changed(kindOf(put.key) as Kind, put, { ...move, now });
 
-/** The records that only the store of the new hosts has. */
+/** Returns the additional records that a recovered store needs. */
 export function recordsOfMove({ heirs, labels, backup, drillOf }: Move, { at, asOf }: Restored): Put[] {
   const specs = Object.entries(labels).map(([name, own]) => {
     const cellId = name as CellId;

@@ -1,4 +1,4 @@
-/** Finds the records that a release of an older format cannot read. The table of kinds decides, so no kind is forgotten. */
+/** Finds the records that an older release cannot read. Driven by the kinds table, so that no kind is missed. */
 
 import { allCapabilities } from '../../model/capabilities.ts';
 import { formatOf } from './codec.ts';
@@ -10,7 +10,7 @@ type Stored = Versioned<object>;
 type Holder = ReadonlyMap<unknown, Stored> | Stored | undefined;
 type IndexedKind = Exclude<Kind, KindWith<'state'> | KindWith<'olderMayIgnore'>>;
 
-/** Where the state holds the kinds whose row names no property. */
+/** Accessors for the kinds whose row has no `state` property. */
 const indexed: Record<IndexedKind, (state: ClusterState) => readonly Holder[]> = {
   desired: ({ desired }) => [desired],
   task: ({ tasks }) => [tasks],
@@ -31,7 +31,7 @@ const indexed: Record<IndexedKind, (state: ClusterState) => readonly Holder[]> =
 
 export interface NewerRecord extends Stored {
   readonly kind: Kind;
-  /** What its map calls it. Undefined for a record that is in no map. */
+  /** The record's key in its map, if it is in one. */
   readonly name: string | undefined;
 }
 
@@ -51,7 +51,7 @@ export function findNewerRecords(state: ClusterState, format: number): NewerReco
     const { since = 1, olderMayIgnore } = kindRows[kind];
     if (olderMayIgnore !== undefined) return [];
     if (since > format) return recordsOf(state, kind);
-    // This spares the walk over all instances.
+    // Avoids scanning all instances.
     if (!allCapabilities.some((row) => row.format > format && row.fields?.[kind] !== undefined)) return [];
     return recordsOf(state, kind).filter(({ value }) => formatOf(kind, value) > format);
   });

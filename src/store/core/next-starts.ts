@@ -1,4 +1,4 @@
-/** What a cell will start once an instance that runs now has stopped. The cell prepares for it before that stop. */
+/** What a cell will start once a running instance has stopped, so that it can prepare in advance. */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
@@ -27,7 +27,7 @@ export function startsAfterJob(state: ClusterState, volume: Volume): NextStart[]
   });
 }
 
-/** Undefined: no job stops its instances. */
+/** Returns undefined if there is no job that stops the volume's instances. */
 function homeAfterJob({ job, home }: Volume): CellId | undefined {
   if (job?.kind === 'move' || job?.kind === 'restore' || job?.kind === 'import') return job.to;
   if (job?.kind === 'switch') return job.set.cellId;
@@ -39,7 +39,7 @@ interface StartAfterDrain extends NextStart {
   readonly old: Versioned<ActualLrp>;
 }
 
-/** What cells still prepare for the instances of drained cells. */
+/** Returns the replacements that are still being prepared for instances on draining cells. */
 export function startsAfterDrains(state: ClusterState): StartAfterDrain[] {
   const drained = [...state.cellSpecs.values()].filter(({ value }) => value.drain !== undefined);
   const claims = drained.flatMap(({ value }) => [...(state.claimsByCell.get(value.cellId)?.values() ?? [])]);

@@ -1,4 +1,4 @@
-/** What a new store takes over of the cells and servers of the old one: nobody counts as there. */
+/** Tests what a restored store inherits about the old cells and servers. None is assumed to be online. */
 import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildTask, clusterRecords } from '../../../test/kit/builders.ts';
 import { quorumSchema, serversRejoinMs } from '../../model/quorum.ts';
@@ -19,7 +19,7 @@ function heritage(records: Parameters<typeof clusterRecords>[0]): Map<string, Re
   );
 }
 
-test('cells are waited for, also those that no brain had seen; a loss that was settled stays one', () => {
+test('awaits all cells, including those not on the roster, but keeps settled losses', () => {
   const settled = { zone: 'y', lostAt: 3, settled: true };
   const roster = rosterSchema.parse({ v: 1, cells: { a: { zone: 'z' }, gone: settled } });
   const of = heritage({ roster, cells: [buildCell('a', { zone: 'z' }), buildCell('new', { zone: 'x' })] });
@@ -33,7 +33,7 @@ test('cells are waited for, also those that no brain had seen; a loss that was s
   });
 });
 
-test('who was present is waited for though the brain had given it up, and so is who only has instances', () => {
+test('awaits a present cell that was marked lost, and a cell known only from its instances', () => {
   const settled = { zone: 'y', lostAt: 3, settled: true };
   const roster = rosterSchema.parse({ v: 1, cells: { back: settled } });
   const actual = [buildActual({ state: 'RUNNING', cellId: 'unheard' })];
@@ -47,14 +47,14 @@ test('who was present is waited for though the brain had given it up, and so is 
   });
 });
 
-test('the other servers are waited for', () => {
+test('awaits the other servers', () => {
   const raw = Object.fromEntries(['h1', 'h2', 'h3'].map((name) => [`${root}server/${name}`, '{}']));
   expect(heritage({ raw }).get('brain/quorum')).toEqual(
     quorumSchema.parse({ v: 1, awaited: { servers: ['h2', 'h3'], until: 9 + serversRejoinMs } }),
   );
 });
 
-test('of each cell is noted which containers the old state knows', () => {
+test("records each cell's known containers", () => {
   const actual = [
     buildActual({ state: 'RUNNING', cellId: 'a', instanceGuid: 'i0' }),
     buildActual({ index: 1, state: 'CLAIMED', cellId: 'a', instanceGuid: 'i1' }),
@@ -66,7 +66,7 @@ test('of each cell is noted which containers the old state knows', () => {
   expect(of.get('stray/cell/idle')).toMatchObject({ epoch: 9, known: [] });
 });
 
-test('the certificates of users are noted, and not those of hosts or those that cannot be read', () => {
+test('records user certificates, but not host or unreadable ones', () => {
   const old = new OldCluster();
   const record = { v: 1, name: 'a', notAfter: 2, issuedAt: 1, issuedBy: 'root', keyHash: '' };
   for (const [serial, roles] of Object.entries({ A1: ['admin'], B2: [], C3: ['server', 'cell'] }))

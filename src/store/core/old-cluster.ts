@@ -1,7 +1,6 @@
 /**
- * What the records of an old store say together about its cells and servers, for the store that is founded in its
- * place. Who lived then may not live now, so nobody counts as present: the brain waits for the cells, and the quorum
- * for the servers.
+ * Collects an old store's cells and servers for the store that replaces it. None is assumed to be online, so the new
+ * cluster waits for them to reconnect.
  */
 import { certificateSchema } from '../../model/auth.ts';
 import { defaultZone } from '../../model/cell.ts';
@@ -99,13 +98,13 @@ export class OldCluster {
   #awaitedRoster(at: Millis): Roster {
     const awaited = (zone: string): RosterMember => ({ zone, lostAt: at, awaitedSince: 0 });
     const cells: Record<CellId, RosterMember> = {};
-    // Also those that no other record tells of: somebody has to say where their instances are.
+    // Include cells known only from their instances, which must still be accounted for.
     for (const cellId of this.#known.keys()) cells[cellId] = awaited(defaultZone);
     for (const [name, member] of Object.entries(this.#roster?.cells ?? {})) {
       cells[name as CellId] = member.settled === true ? member : awaited(member.zone);
     }
 
-    // Who was present was not lost, whatever the brain had noted until then.
+    // A cell with a presence was not lost, even if the roster says so.
     for (const [cellId, zone] of this.#zones) cells[cellId] = awaited(zone);
     return { v: 1, cells };
   }

@@ -1,4 +1,4 @@
-/** Hosts of older releases. They would drop what they do not know, so some changes must wait until they are upgraded. */
+/** Detects hosts on older releases. They drop unknown fields, so some changes must wait until they are upgraded. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { allCapabilities, type Capability, cellKnows, newestFormat } from '../../model/capabilities.ts';
@@ -13,7 +13,7 @@ export function olderServer({ servers }: ClusterState, { servers: word }: Capabi
   return undefined;
 }
 
-/** `server NAME` or `cell NAME`, if one lacks the capability. */
+/** Returns `server NAME` or `host NAME` for a host that lacks the capability. */
 export function olderHost(state: ClusterState, capability: Capability): string | undefined {
   const server = olderServer(state, capability);
   if (server !== undefined) return `server ${server}`;
@@ -23,11 +23,11 @@ export function olderHost(state: ClusterState, capability: Capability): string |
   return undefined;
 }
 
-/** Whether something must wait, because a host would drop what it does not know. */
+/** Whether any server or cell lacks the capability. */
 export const hasOlderHost = (state: ClusterState, capability: Capability): boolean =>
   olderHost(state, capability) !== undefined;
 
-/** @param what the change, where the capability has several */
+/** @param what describes the change, if the capability covers several */
 export function refuseOlderHosts(state: ClusterState, capability: Capability, what = capability.what): void {
   const older = olderHost(state, capability);
   if (older === undefined) return;

@@ -7,7 +7,7 @@ const writing = (key: string, decoded?: unknown): Mutation => ({
   puts: [{ key, value: `text of ${key}`, decoded }],
 });
 
-test('what is noted is given once, for the same text', () => {
+test('returns a recorded write once, and only for the same text', () => {
   const own = new OwnWrites();
   own.note([writing('a', 'A'), writing('b'), writing('c', 'C')]);
   expect(own.size).toBe(2);
@@ -17,7 +17,7 @@ test('what is noted is given once, for the same text', () => {
   expect(own.size).toBe(1);
 });
 
-test('what does not come back is forgotten, the oldest first', () => {
+test('evicts the oldest unclaimed writes', () => {
   const own = new OwnWrites();
   for (let round = 0; round < 5; round++) {
     own.note(Array.from({ length: 10_000 }, (_, place) => writing(`${round}/${place}`, place)));

@@ -1,6 +1,6 @@
 /**
- * Remembers what this process is about to write, so that it need not parse its own records when the watch brings them
- * back. A record counts as its own when key and text are the same, so it does not matter who wrote it.
+ * Caches this process's pending writes, so that it need not parse them when the watch delivers them. Entries match on
+ * key and text, so the actual writer does not matter.
  */
 import type { Mutation } from './records.ts';
 
@@ -15,7 +15,7 @@ const ownMax = 40_000;
 export class OwnWrites {
   readonly #byKey = new Map<string, Own>();
 
-  /** How many records have not come back yet. */
+  /** Number of writes that the watch has not delivered yet. */
   get size(): number {
     return this.#byKey.size;
   }
@@ -38,7 +38,7 @@ export class OwnWrites {
     const own = this.#byKey.get(key);
     if (own?.value !== value) return undefined;
     this.#byKey.delete(key);
-    // Tables that the map has outgrown still refer to the entry, and would keep its text until a full collection.
+    // The map's old backing tables still reference the entry, and would retain its text until a full GC.
     own.value = '';
     return own.decoded;
   }

@@ -1,14 +1,14 @@
-/** Reads the text of Linux's /proc: which process runs, and which one listens on a port. */
+/** Parses Linux /proc files to identify processes and listening sockets. */
 import { statField } from '../../base/core/proc-stat.ts';
 
 export interface ProcessStat {
   /** Clock ticks after boot. Together with the pid it identifies one process for ever. */
   readonly startTime: number;
-  /** The process has ended, but its parent has not collected it yet. */
+  /** The process has exited but has not been reaped yet. */
   readonly dead: boolean;
 }
 
-/** Reads `/proc/PID/stat`. Undefined when the text is something else. */
+/** Parses `/proc/PID/stat`. Returns undefined for malformed text. */
 export function parseStat(text: string): ProcessStat | undefined {
   const since = statField(text, 'startTime');
   const startTime = Number(since);
@@ -17,7 +17,7 @@ export function parseStat(text: string): ProcessStat | undefined {
   return { startTime, dead: state === 'Z' || state === 'X' };
 }
 
-/** Reads `/proc/PID/cmdline` into words. */
+/** Splits `/proc/PID/cmdline` into arguments. */
 export function parseCmdline(text: string): string[] {
   return text.split('\0').filter((word) => word !== '');
 }
@@ -49,7 +49,7 @@ function hexIpv4(address: string): string {
   return bytes.toReversed().join('');
 }
 
-/** ::1 → 00000000000000000000000001000000: each group of four bytes is turned around. */
+/** ::1 → 00000000000000000000000001000000: each four-byte group is reversed. */
 function hexIpv6(address: string): string {
   const [head = [], tail = []] = address.split('::').map((half) => half.split(':').filter(Boolean));
   const zeroes = Array.from({ length: 8 - head.length - tail.length }, () => '0');

@@ -1,20 +1,21 @@
 /**
- * Reads a record field by field, without the whole schema, in a third of the time. If this is not possible, codec.ts
- * uses the whole schema. The result is the same, but empty lists, empty objects and some equal values are shared.
+ * A fast path that validates a record field by field, in a third of the full schema's time. codec.ts falls back to the
+ * schema if it fails. The result is the same, except that empty lists, empty objects and some equal values are shared.
  */
 import type { z } from 'zod';
 
-/** Whether the field's schema would accept the value unchanged. A false "no" does no harm. */
+/** Whether the field's schema would accept the value unchanged. False negatives are harmless. */
 export type Plain = (value: unknown) => boolean;
 
-/** Returns the record, or undefined when only the whole schema can decide. May change the value that it is given. */
+/** Returns the record, or undefined if the full schema is needed. May mutate its input. */
 export type QuickRead<T> = (json: unknown) => T | undefined;
 
 type Fields = Readonly<Record<string, z.ZodType>>;
 
 /**
- * @param shape of an object schema without a rule over the whole object @param plain by field name @param interned
- * fields with few different values in a cluster: equal values become one object
+ * @param shape the shape of an object schema with no object-level refinements
+ * @param plain fast checks by field name
+ * @param interned fields with few distinct values, where equal values share one object
  */
 export function quickReader<T>(
   shape: Fields,
@@ -77,7 +78,7 @@ function sharingEmpty(value: unknown): unknown {
 
 const internedMax = 1_024;
 
-/** Returns the first of all values with the same text. It forgets them when there are too many. */
+/** Deduplicates values by their JSON. The cache is cleared when it is full. */
 function interner(): (value: unknown) => unknown {
   const known = new Map<string, unknown>();
   return (value) => {
@@ -103,7 +104,7 @@ export function isOneOf(...values: readonly unknown[]): Plain {
   return (value) => values.includes(value);
 }
 
-/** A whole number between both bounds, which are included. */
+/** Matches an integer within the inclusive bounds. */
 export function isInteger(min: number, max: number = Number.MAX_SAFE_INTEGER): Plain {
   return (value) => Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max;
 }

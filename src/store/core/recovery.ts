@@ -1,4 +1,4 @@
-/** What waits for what, while a cluster comes back on new hosts. */
+/** Startup ordering while a cluster is recovered onto new hosts. */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
@@ -6,11 +6,11 @@ import { isTurn } from '../../model/instance-problem.ts';
 import { isHeldBack } from '../../model/refusal-cause.ts';
 import type { ClusterState } from './state.ts';
 
-/** Until its hosts and images are there, nothing is placed. */
+/** Nothing is scheduled until the new hosts and images are available. */
 export const awaitsHosts = ({ recovery }: ClusterState): boolean =>
   recovery !== undefined && recovery.value.startedAt === undefined;
 
-/** A backup that began now would become the newest one, without the data and the images that are on their way. */
+/** While this is true, a new backup would become the latest but miss the data and images still being restored. */
 export const isRecovering = (state: ClusterState): boolean =>
   awaitsHosts(state) ||
   (state.recovery !== undefined &&
@@ -21,25 +21,25 @@ export const isRecovering = (state: ClusterState): boolean =>
 const instancesOf = ({ actual }: ClusterState, guid: ProcessGuid): ActualLrp[] =>
   [...(actual.get(guid)?.values() ?? [])].flatMap(({ ordinary }) => ordinary?.value ?? []);
 
-/** Whether it has had no place since the recovery. */
+/** Whether the instance has not been placed since the recovery. */
 const isFirstStart = ({ recovery }: ClusterState, { state, since }: ActualLrp): boolean =>
   state === 'UNCLAIMED' && recovery !== undefined && since <= (recovery.value.startedAt ?? Infinity);
 
 const servicesBeside = ({ applications, desired }: ClusterState, guid: ProcessGuid) =>
   applications.get(desired.get(guid)?.value.domain ?? '')?.value.services ?? [];
 
-/** One that keeps crashing, or that no cell fits, holds up nobody. */
+/** An instance that keeps crashing or cannot be placed does not block its dependents. */
 export function isOnItsWay({ state, crashCount, placementError }: ActualLrp): boolean {
   if (crashCount > defaults.crashImmediateRestarts) return false;
   if (state !== 'UNCLAIMED') return state === 'CLAIMED';
   return placementError === undefined || isTurn(placementError) || isHeldBack(placementError.cause);
 }
 
-/** The service that must run before the first start of this instance, as `depends_on` says. */
+/** Returns the `depends_on` service that must be running before this instance's first start. */
 export function awaitedService(state: ClusterState, instance: ActualLrp): ProcessGuid | undefined {
   if (!isFirstStart(state, instance)) return undefined;
   const all = servicesBeside(state, instance.guid);
-  // A migration between two services has completed already, so the needs of the needs count too.
+  // Follow dependencies transitively, because a migration between two services has already completed.
   const needed = new Set(all.find(({ guid }) => guid === instance.guid)?.needs);
   for (const name of needed) {
     const service = all.find((service) => service.name === name);

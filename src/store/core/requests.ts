@@ -1,6 +1,6 @@
 /**
- * Which request changed an LRP, a task, an application or a cell last. The event of a change is stored with the change,
- * so every server knows this, and no other record needs an id.
+ * Tracks the request that last changed each LRP, task, application or cell. It is derived from the event stored with
+ * each change, so every server knows it and no other record needs a request ID.
  */
 import type { ClusterEvent } from '../../model/event.ts';
 import { requestTrailMs } from '../../model/event.ts';
@@ -16,7 +16,7 @@ export interface Requests {
   behind(event: About, now: Millis): string | undefined;
 }
 
-/** An instance counts as its LRP. */
+/** Instance events are attributed to their LRP. */
 function keyOf({ type, subject }: About): string {
   const kind = type.slice(0, type.indexOf('.'));
   return kind === 'instance' ? `lrp ${subject.split('/')[0]}` : `${kind} ${subject}`;
@@ -25,7 +25,7 @@ function keyOf({ type, subject }: About): string {
 export class LastRequests implements Requests {
   readonly #events = new Map<string, ClusterEvent>();
 
-  /** A change without an id, such as one of autoscaling, ends the trail of the request before it. */
+  /** A change without a request ID, such as autoscaling, ends attribution to the previous request. */
   note(event: ClusterEvent): void {
     if (event.actor === undefined) return;
     const key = keyOf(event);

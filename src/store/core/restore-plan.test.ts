@@ -9,7 +9,7 @@ import { restoredValue } from './restored-orders.ts';
 const key = `${root}task/t1`;
 const pending = desireTask(taskSpecSchema.parse({ guid: 't1', image: 'busybox' }), 1);
 
-test('a task that had not begun fails, since it may have run; any other stays as it was', () => {
+test('fails a pending task, which may already have run, and leaves other records unchanged', () => {
   const failed = decode('task', restoredValue(key, encode('task', pending), 9));
   expect(failed).toMatchObject({
     ok: true,
@@ -21,7 +21,7 @@ test('a task that had not begun fails, since it may have run; any other stays as
   expect(restoredValue(`${root}desired/t1`, encode('task', pending), 9)).toBe(encode('task', pending));
 });
 
-test('who lived then and what admits newcomers is left out, the rest is put or renewed', () => {
+test('drops liveness records and join tokens, and copies or regenerates the rest', () => {
   const of = (...keys: string[]) => keys.map((key) => treatmentOf(key));
   expect(of(leaderKey, `${root}server/a`, `${root}cell/a/presence`, `${root}auth/token/abc`)).toEqual([
     { leaveOut: 'old servers' },

@@ -33,7 +33,7 @@ export function straysOf(state: ClusterState, now: Millis): StrayPlace[] {
 export const straysOfLrp = (state: ClusterState, guid: ProcessGuid, now: Millis): StrayPlace[] =>
   straysOf(state, now).filter((stray) => stray.index !== undefined && stray.guid === guid);
 
-/** `renew`: the new store gets its own record, which old-cluster.ts makes from the old ones. */
+/** `renew`: old-cluster.ts generates a new record from the old ones. */
 type Treatment = 'put' | 'renew' | { readonly leaveOut: string };
 
 /**

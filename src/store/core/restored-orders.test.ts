@@ -9,12 +9,12 @@ const cellId = 'a' as CellId;
 const restored = (key: string, value: RecordValue): unknown =>
   JSON.parse(restoredValue(key, encodeAt(key, value), 9));
 
-test('an old order deletes only a set that has never counted', () => {
+test('a restored discard only deletes a copy that was never active', () => {
   const discard = { v: 1, cellId, id: 's1', volumeId: 'v1', at: 1 } as const;
   expect(restored(discardKey(cellId, 's1'), discard)).toEqual({ ...discard, isCopy: true });
 });
 
-test('a new volume whose import was open does not start empty', () => {
+test('a new volume with an unfinished import does not start empty', () => {
   const job = { kind: 'import', id: 'j', since: 1, to: cellId, set: 's2', ifNew: true } as const;
   const volume = buildVolume('data', 'a', { isNew: true, job });
   const after = restored(volumeKey(volume), volume);

@@ -1,6 +1,6 @@
 /**
- * An order in a restored store may have been carried out, or taken back, since that state was written. So it ends or
- * pauses, and a person gives it again.
+ * Operations in a restored store may have finished or been cancelled since the backup, so they are ended or paused for
+ * an operator to reissue.
  */
 
 import type { Application, Step } from '../../model/application-record.ts';
@@ -46,8 +46,8 @@ function endApply(application: Application, now: Millis): Application {
 }
 
 /**
- * Pauses an update in progress, which would take a container that was replaced since for a crash, and roll back. A
- * restart changes nothing, so it continues.
+ * Pauses an update in progress, which would mistake a since-replaced container for a crash and roll back. Restarts
+ * change nothing, so they continue.
  */
 function pauseOpenUpdate(rollout: Rollout, now: Millis): Rollout {
   const { change, ended } = rollout;
@@ -77,9 +77,7 @@ const keepsActiveCopy = (job: VolumeJob): boolean =>
 
 type Change<K extends Kind> = (record: RecordOf<K>, now: Millis) => RecordOf<K>;
 
-/**
- * What a restore does with each kind of record. Every kind has a row, so nobody can add one without deciding about it.
- */
+/** How a restore treats each record kind. The type is exhaustive, so every new kind needs a decision. */
 const changes: { readonly [K in Kind]: Change<K> | 'stays' } = {
   task: failUnbegunTask,
   application: endApply,
@@ -91,20 +89,21 @@ const changes: { readonly [K in Kind]: Change<K> | 'stays' } = {
     ...(volume.mirror && { mirror: mirrorAfterRestore(volume.mirror) }),
     restoredEpoch: volume.epoch,
   }),
-  // The cell then keeps what containers have written to, and reports it.
+  // The cell then retains and reports any copy that containers have written to.
   discard: (discard) => ({ ...discard, isCopy: true }),
-  // Each backup holds the run that has made it. The next one waits for its time, so that the volumes can return first.
+  // Drop the run that made this backup. The next run waits for its scheduled time, so that volumes can be restored
+  // first.
   clusterBackup: ({ run: _run, ended: _ended, checked: _checked, ...settings }, now) => ({
     ...settings,
     since: now,
   }),
-  // Their own code looks at the restore: it pauses a follow, skips slots, and holds one-shot instances.
+  // These handle a restore themselves, by pausing Git deployments, skipping slots and holding one-shot instances.
   follow: 'stays',
   schedule: 'stays',
   actual: 'stays',
-  // It names containers, so it moves none that started later.
+  // Moves identify specific containers, so newer ones are unaffected.
   rebalance: 'stays',
-  // Settings and facts.
+  // Settings and status records.
   desired: 'stays',
   definition: 'stays',
   revision: 'stays',

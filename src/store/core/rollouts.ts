@@ -1,4 +1,4 @@
-/** What the brain and the API ask about the rollouts of a cluster. */
+/** Rollout queries shared by the brain and the API. */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { cellOfIndex, type DesiredLrp, isWanted, wantedIndexes } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
@@ -12,20 +12,20 @@ export function activeRollout(state: Pick<ClusterState, 'rollouts'>, guid: Proce
   return rollout?.ended === undefined ? rollout : undefined;
 }
 
-/** What instances of the LRP get as their `rollout` when they are claimed now. */
+/** The `rollout` value for the LRP's instances that are claimed now. */
 export function rolloutMark(state: Pick<ClusterState, 'rollouts'>, guid: ProcessGuid): string | undefined {
   const rollout = activeRollout(state, guid);
   return rollout && markOf(rollout);
 }
 
-/** The indexes that it is about and that can be replaced now. */
+/** Yields the rollout's indexes that can currently be replaced. */
 export function* rolloutIndexes(state: ClusterState, { guid, indexes }: Rollout): Generator<number> {
   const desired = state.desired.get(guid)?.value;
   if (desired === undefined) return;
   for (const index of indexes ?? wantedIndexes(desired)) if (takesPart(state, desired, index)) yield index;
 }
 
-/** An instance that belongs to its cell is passed over while that cell is away or takes nothing new. */
+/** An `everyCell` instance is skipped while its cell is offline or unschedulable. */
 export function takesPart(state: ClusterState, desired: DesiredLrp, index: number): boolean {
   if (!isWanted(desired, index)) return false;
   const cellId = cellOfIndex(desired, index);
@@ -48,6 +48,6 @@ export function rolloutCounts(state: ClusterState, rollout: Rollout): RolloutCou
   return counts;
 }
 
-/** Whether no cell can take an instance with the new definition. So a rollout has nothing left to do for it. */
+/** Whether the instance has the new definition but cannot be placed, which leaves the rollout nothing to do for it. */
 export const hasNoPlace = (rollout: Rollout, lrp: ActualLrp | undefined): boolean =>
   lrp?.state === 'UNCLAIMED' && lrp.placementError !== undefined && !isOutdated(rollout, lrp);

@@ -18,7 +18,7 @@ export interface CertificateUse {
   readonly hosts: string[];
 }
 
-/** By name. */
+/** Keyed by certificate name. */
 export function certificateUses(state: ClusterState): ReadonlyMap<string, CertificateUse> {
   const uses = new Map<string, CertificateUse>();
   for (const { value: certificate } of state.edge.certificates.values())
@@ -33,14 +33,14 @@ export function certificateUses(state: ClusterState): ReadonlyMap<string, Certif
   return uses;
 }
 
-/** The name of the certificate for one host, without working out all others. Undefined: no route needs one. */
+/** Returns the certificate name for one hostname without computing all others, or undefined if no route needs one. */
 export function certificateOfHost(state: ClusterState, host: string): string | undefined {
   for (const { value } of state.edge.routes.values())
     if (value.host === host && needsCertificate(value)) return chooser(state)(host);
   return undefined;
 }
 
-/** An operator's certificate comes before Skep's, and among these the one that lasts longest. */
+/** Prefers operator-supplied certificates, and among those the one that expires last. */
 function chooser(state: ClusterState): (host: string) => string {
   const own = new Map<string, RouteCertificate[]>();
   for (const { value } of state.edge.certificates.values())
@@ -61,7 +61,10 @@ function httpsHosts(state: ClusterState): string[] {
   return [...new Set(hosts)].sort();
 }
 
-/** One for each host and under its name, so an edge host shows the old one until it has fetched any new one. */
+/**
+ * Returns one entry per hostname, keyed by that name, so an edge host serves the old certificate until it has fetched
+ * the new one.
+ */
 export function edgeCertificates(state: ClusterState) {
   const uses = [...certificateUses(state).values()];
   const settings = httpsSettingsOf(state);

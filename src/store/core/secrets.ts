@@ -1,4 +1,4 @@
-/** Who uses which version of a secret or file, and who is to get a newer one. */
+/** Tracks which workloads use each version of a secret or file, and which need a newer one. */
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { ownUsesOf } from '../../model/schedule.ts';
@@ -15,17 +15,17 @@ export const secretOf = ({ secrets }: ClusterState, id: SecretId): Secret | unde
 export const whySkipped = ({ skips }: SecretVersion, guid: string): string | undefined =>
   skips?.find((skip) => skip.guid === guid)?.why;
 
-/** The newest version that the LRP is to get by itself. */
+/** The latest version that the LRP should receive automatically. */
 const offeredTo = (guid: string, secret: Secret | undefined): SecretVersion | undefined =>
   secret?.versions.find((version) => whySkipped(version, guid) === undefined);
 
-/** 0: none of them names a version. */
+/** Returns the highest pinned version, or 0 if there is none. */
 const highestIn = (users: readonly SecretUser[], id: SecretId): number =>
   users.flatMap((user) => usesOfOne(user, id)).reduce((most, { version = 0 }) => Math.max(most, version), 0);
 
 /**
- * The secrets for which the LRP needs an update. Its history says which versions it has had. So an update that failed, or
- * that somebody rolled back, does not begin again.
+ * Returns the secrets for which the LRP needs an update. Versions already in its history are skipped, so a failed or
+ * rolled-back update is not repeated.
  */
 export function dueSecrets(state: ClusterState, desired: DesiredLrp): Secret[] {
   if (desired.removedAt !== undefined || desired.rehearsal !== undefined) return [];
@@ -39,8 +39,8 @@ export function dueSecrets(state: ClusterState, desired: DesiredLrp): Secret[] {
 }
 
 /**
- * Changes when cells must rewrite the files of the LRP that have a signal. Undefined: it has none. The time is a part of
- * it, because numbers repeat after a restore.
+ * A value that changes when cells must rewrite the LRP's signal-reloaded files, or undefined if it has none. Includes
+ * timestamps, because version numbers can repeat after a restore.
  */
 export function secretsStamp(state: ClusterState, lrp: DesiredLrp): string | undefined {
   if (!hasSecrets(lrp)) return undefined;
@@ -56,11 +56,11 @@ export interface Need {
   /** Absent for a task or a schedule. */
   readonly lrp?: DesiredLrp;
   readonly isSchedule?: true;
-  /** Empty: always the newest. */
+  /** Empty if it always uses the latest version. */
   readonly versions: readonly number[];
 }
 
-/** By the key of each secret. */
+/** Returns the current users of each secret, by store key. */
 export function needsOf(state: ClusterState): ReadonlyMap<string, readonly Need[]> {
   const needs = new Map<string, Need[]>();
   const add = (who: Omit<Need, 'versions'>, users: readonly SecretUser[]): void => {
@@ -82,7 +82,7 @@ export function needsOf(state: ClusterState): ReadonlyMap<string, readonly Need[
   return needs;
 }
 
-/** The LRPs that name a secret in any kept definition. */
+/** Returns the LRPs that use a secret in any retained definition. */
 function lrpsWithSecrets(state: ClusterState): DesiredLrp[] {
   const guids = new Set<ProcessGuid>(state.secretLrps);
   for (const [guid, numbers] of state.definitions) {
@@ -92,7 +92,7 @@ function lrpsWithSecrets(state: ClusterState): DesiredLrp[] {
   return lrps.filter(({ removedAt }) => removedAt === undefined);
 }
 
-/** What should run, what runs, and what a failed update would return to. */
+/** Returns the desired and running definitions, and the rollback target of an update. */
 function liveDefinitions(state: ClusterState, lrp: DesiredLrp): DesiredLrp[] {
   const numbers = new Set([lrp.generation, activeRollout(state, lrp.guid)?.change?.from ?? lrp.generation]);
   for (const { ordinary, suspect, evacuating } of state.actual.get(lrp.guid)?.values() ?? []) {
@@ -102,7 +102,10 @@ function liveDefinitions(state: ClusterState, lrp: DesiredLrp): DesiredLrp[] {
   return [...numbers].flatMap((number) => lrpAt(state, lrp, number) ?? []);
 }
 
-/** Kept definitions may name versions of a removed secret with this name. A rollback must not get another value. */
+/**
+ * Skips version numbers that retained definitions use for a removed secret of the same name, so a rollback cannot get a
+ * different value.
+ */
 export function firstVersion(state: ClusterState, id: SecretId): number {
   return (
     1 +

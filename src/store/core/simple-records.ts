@@ -1,4 +1,4 @@
-/** The parts of the state and of `Touched` that the columns `state` and `touches` of kinds.ts name. */
+/** The parts of the state and `Touched` that are generated from the `state` and `touches` columns in kinds.ts. */
 import type { Key, KeyOf } from './keys.ts';
 import {
   type FieldsIn,
@@ -49,7 +49,7 @@ export function setFlag(touched: Flags, { kind }: Key): void {
 
 export const isSimpleKey = (key: Key): key is KeyOf<SimpleKind> => kindRows[key.kind].state !== undefined;
 
-/** @param record undefined: it is gone */
+/** @param record undefined to delete it */
 export function setSimple(
   state: SimpleState,
   key: KeyOf<SimpleKind>,

@@ -1,16 +1,16 @@
-/** The order that a plain sort gives, whatever came and went, and no more taken than asked for. */
+/** Tests SortedKeys against a plain sort after random additions and deletions. */
 import { expect, test } from 'vitest';
 import { intBetween, seededRng } from '../../base/core/rng.ts';
 import { SortedKeys } from './sorted-keys.ts';
 
-test.each([1, 2, 3, 4])('as a sorted set would have it: seed %i', (seed) => {
+test.each([1, 2, 3, 4])('behaves like a sorted set: seed %i', (seed) => {
   const rng = seededRng(seed);
   const keys = new SortedKeys<string>();
   const plain = new Set<string>();
   const draw = (): string => `k${intBetween(rng, 0, 3_000)}`;
   for (let step = 0; step < 6_000; step++) {
     const key = draw();
-    // It grows, then shrinks.
+    // Grow the set, then shrink it.
     if (rng.next() < (step < 3_000 ? 0.8 : 0.2)) {
       keys.add(key);
       plain.add(key);
@@ -27,7 +27,7 @@ test.each([1, 2, 3, 4])('as a sorted set would have it: seed %i', (seed) => {
   }
 });
 
-test('what comes in order, as in a snapshot, is kept too', () => {
+test('handles keys added in sorted order, as in a snapshot', () => {
   const all = Array.from({ length: 5_000 }, (_, index) => `k${String(index).padStart(5, '0')}`);
   const keys = new SortedKeys<string>();
   for (const key of all) keys.add(key);

@@ -1,6 +1,6 @@
 /**
- * The whole cluster in memory: one map for each kind of record, and indexes for frequent questions. Readers get
- * `ClusterState`. Its maps change while the cluster does, but a record object never changes.
+ * The in-memory cluster state: a map for each record kind, plus indexes for common queries. The maps in `ClusterState`
+ * are live, but each record object is immutable.
  */
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -34,20 +34,20 @@ export interface ActualRef extends ActualPlace {
 
 /** It also has a property for each `state` in kinds.ts. */
 export interface ClusterState extends SimpleState {
-  /** The revision of the store that this state equals. */
+  /** The store revision that this state reflects. */
   readonly revision: number;
   readonly desired: ReadonlyMap<ProcessGuid, Versioned<DesiredLrp>>;
-  /** LRPs that run one instance on every cell that fits. */
+  /** LRPs that run one instance on every eligible cell. */
   readonly everyCellLrps: ReadonlySet<ProcessGuid>;
-  /** LRPs whose number of instances follows the load. */
+  /** LRPs with autoscaling. */
   readonly autoscaleLrps: ReadonlySet<ProcessGuid>;
   /** LRPs whose image is watched. */
   readonly watchedLrps: ReadonlySet<ProcessGuid>;
-  /** LRPs that are to have secrets or files. */
+  /** LRPs whose desired definition uses secrets or files. */
   readonly secretLrps: ReadonlySet<ProcessGuid>;
   /** Secrets and files by their keys, without values. */
   readonly secrets: ReadonlyMap<string, Versioned<Secret>>;
-  /** Definitions by LRP and number. An LRP that was never updated has none: its record says what runs. */
+  /** Definitions by LRP and number. An LRP that was never updated has its only definition inline. */
   readonly definitions: ReadonlyMap<ProcessGuid, ReadonlyMap<number, Versioned<Definition>>>;
   readonly actual: ReadonlyMap<ProcessGuid, ReadonlyMap<number, ActualSlots>>;
   readonly edge: EdgeState;
@@ -56,7 +56,7 @@ export interface ClusterState extends SimpleState {
   readonly cells: ReadonlyMap<CellId, Versioned<CellPresence>>;
   /** The event log, oldest first, by event id. */
   readonly events: ReadonlyMap<string, ClusterEvent>;
-  /** By server: the newest event about its backups of the store. */
+  /** The latest store backup event for each server. */
   readonly lastBackups: ReadonlyMap<string, ClusterEvent>;
   readonly requests: Requests;
   /** Records that cannot be read, and why. Skep does not touch what they describe. */
@@ -74,7 +74,7 @@ export interface ClusterState extends SimpleState {
   readonly order: ClusterOrder;
 }
 
-/** The sorted keys of the largest maps, to read a part of one. */
+/** Sorted keys of the largest maps, for pagination. */
 export interface ClusterOrder {
   readonly desired: KeysInOrder<ProcessGuid>;
   readonly actual: KeysInOrder<ProcessGuid>;

@@ -4,7 +4,7 @@ import { addIndex, addIndexes } from './touches.ts';
 
 const [web, api] = ['web', 'api'] as ProcessGuid[] as [ProcessGuid, ProcessGuid];
 
-test('what is marked of one LRP, in one map, is marked of no other', () => {
+test('marking an index does not affect other LRPs or maps', () => {
   const [one, other] = [new Map<ProcessGuid, ReadonlySet<number>>(), new Map()];
   for (const index of [-1, 0, 14, 15, 3_000]) {
     one.clear();

@@ -17,7 +17,7 @@ const shared: readonly ReadonlySet<number>[] = Array.from(
   (_, place) => new Set([firstShared + place]),
 );
 
-/** Marks an index of an LRP. A set of one index may be in several maps, so nothing is added to it. */
+/** Marks an LRP index. Single-index sets may be shared between maps, so they are copied on write. */
 export function addIndex(
   marked: Map<ProcessGuid, ReadonlySet<number>>,
   guid: ProcessGuid,
@@ -76,7 +76,7 @@ export class Touches extends FlagsOfKinds implements Touched {
   }
 }
 
-/** Cells of all instances hear of the change. */
+/** Marks the assignments of all the LRP's instances, so that their cells are notified. */
 export function touchAssignments(state: ClusterState, guid: ProcessGuid, touched: Touches): void {
   for (const slots of state.actual.get(guid)?.values() ?? []) {
     for (const actual of [slots.ordinary, slots.suspect, slots.evacuating]) {
@@ -86,7 +86,7 @@ export function touchAssignments(state: ClusterState, guid: ProcessGuid, touched
   }
 }
 
-/** The brain and the cells must look again at all that may mount the volume. */
+/** Marks every workload that may mount the volume, so that the brain and cells re-evaluate it. */
 export function touchUsers(state: ClusterState, { domain, name }: VolumeId, touched: Touches): void {
   if (touched.all) return;
   for (const guid of state.volumes.lrpsNaming(name)) {
@@ -103,7 +103,7 @@ export function touchUsers(state: ClusterState, { domain, name }: VolumeId, touc
   }
 }
 
-/** The state is still the old one. `after` is undefined when the record is gone. */
+/** `state` is from before the change. `after` is undefined for a deletion. */
 interface SimpleChange<K extends SimpleKind> {
   readonly state: ClusterState;
   readonly key: KeyOf<K>;
@@ -129,7 +129,7 @@ const concerns: { readonly [K in SimpleKind]?: (change: SimpleChange<K>, touched
       if (!Object.hasOwn(after?.cells ?? {}, cellId)) touched.cells.add(cellId);
     }
   },
-  /** Everything has waited for its start. */
+  /** All workloads wait for the recovery to start. */
   recovery({ state }, touched) {
     for (const guid of state.desired.keys()) touched.lrp(guid, -1);
     for (const guid of state.tasks.keys()) touched.tasks.add(guid);

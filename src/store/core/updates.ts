@@ -1,4 +1,4 @@
-/** How the record of an update changes when the LRP returns to its old definition. The brain and operators both ask for it. */
+/** Pause, resume and rollback transitions for updates, used by both the brain and operator requests. */
 
 import { type Definition, definedBy } from '../../model/definition.ts';
 import { type DesiredLrp, redefineLrp } from '../../model/desired-lrp.ts';
@@ -11,7 +11,7 @@ import type { Versioned } from './versioned.ts';
 
 export interface UpdateStep {
   readonly next: Rollout;
-  /** The LRP with the definition that should run now. Absent: it stays. */
+  /** The LRP with its new desired definition, if that changes. */
   readonly lrp?: DesiredLrp;
   /** The definition that has failed, with the reason. */
   readonly failed?: { readonly record: Versioned<Definition>; readonly value: Definition };
@@ -29,7 +29,7 @@ export function pauseUpdate(rollout: Rollout, change: RolloutChange, pause: Roll
   return { ...rollout, turns: [], change: { ...change, pause } };
 }
 
-/** It continues after a pause. If a problem was the reason, what has crashed until now does not count any more. */
+/** Resumes a paused update. If a problem paused it, earlier crashes are ignored from now on. */
 export function continueUpdate(rollout: Rollout, { pause, canary, ...rest }: RolloutChange): Rollout {
   const code = pause?.problem?.code;
   const isCanary = code === 'canary' || canary === undefined;
@@ -40,8 +40,8 @@ export function continueUpdate(rollout: Rollout, { pause, canary, ...rest }: Rol
 const nextRound = ({ round = 0 }: Pick<RolloutChange, 'round'>) => ({ round: round + 1 });
 
 /**
- * The LRP returns to the definition before. If it already does so, or if there is none, the update pauses. An operator
- * who asks for it again lets it try again.
+ * Rolls back to the previous definition. Pauses instead if it is already rolling back or has no previous definition. A
+ * repeated operator request retries the rollback.
  */
 export function returnUpdate(
   state: Pick<ClusterState, 'definitions' | 'actual'>,

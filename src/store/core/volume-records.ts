@@ -14,13 +14,13 @@ interface Stored<T = Volume> {
 export interface VolumeState {
   /** By `volumeKey`. */
   readonly all: ReadonlyMap<string, Stored>;
-  /** The keys of the volumes of which a cell holds any set of data. */
+  /** Keys of the volumes that each cell stores any copy of. */
   readonly byCell: ReadonlyMap<CellId, ReadonlySet<string>>;
-  /** The sets that each cell is to delete, by their ids. */
+  /** The copies that each cell must delete, by ID. */
   readonly discards: ReadonlyMap<CellId, ReadonlyMap<string, Stored<Discard>>>;
   /** The LRPs that may mount a volume of this name, in any application and any kept definition. */
   lrpsNaming(name: string): ProcessGuid[];
-  /** The same for tasks, also those that have ended. */
+  /** Like `lrpsNaming`, for tasks, including completed ones. */
   tasksNaming(name: string): TaskGuid[];
 }
 
@@ -29,7 +29,10 @@ interface Marks {
   readonly volumeCells: Set<CellId>;
 }
 
-/** Who names which volume in a mount. An LRP may do so in several records, so this counts them. */
+/**
+ * Indexes workloads by mounted volume name. Reference-counted, because an LRP can mount a volume in several
+ * definitions.
+ */
 class Namers<Guid extends string> {
   readonly #byName = new Map<string, Map<Guid, number>>();
 
@@ -38,7 +41,7 @@ class Namers<Guid extends string> {
     if (after && hasMounts(after)) this.#count(guid, after, 1);
   }
 
-  /** A mount of `data` with `each` stands for `data.0` and `data.host-a.example.com`. */
+  /** A mount of `data` with `each` also matches `data.0` and `data.host-a.example.com`. */
   of(name: string): Guid[] {
     const parts = name.split('.');
     const names = parts.map((_, last) => parts.slice(0, last + 1).join('.'));
@@ -103,7 +106,7 @@ export class VolumeRecords implements VolumeState {
     setOrDelete(this.discards, cellId, sets.size === 0 ? undefined : sets);
   }
 
-  /** True when the change matters to the users of the volume. The progress of a copy does not. */
+  /** Returns true if the change affects the volume's users, which copy progress does not. */
   set(key: string, record: Stored | undefined, touched: Marks): boolean {
     const before = this.all.get(key)?.value;
     touched.volumes.add(key);

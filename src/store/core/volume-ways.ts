@@ -1,4 +1,4 @@
-/** What an operator can do when no instance reaches the data of a volume. */
+/** Recovery options for a volume whose data is unreachable. */
 import type { Way } from '../../base/core/advice.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -8,9 +8,9 @@ import type { ClusterState } from './state.ts';
 import { linkedVolumes, volumeOf } from './volumes.ts';
 
 /**
- * Only what works now, the safest first.
+ * Returns the options that are currently available, safest first.
  *
- * @param whenText says how old a copy is, such as `4 min ago`
+ * @param whenText formats a copy's age, such as `4 min ago`
  */
 export function waysWithoutHome(
   state: ClusterState,
@@ -56,7 +56,7 @@ export function waysWithoutHome(
   return [...ways, { text: 'discard its data and start empty', command, loses: 'all its data' }];
 }
 
-/** Undefined: it has no backups, or no cell reaches them. */
+/** Returns undefined if the volume has no backups or no cell can reach them. */
 function restoringCell(state: ClusterState, volume: Volume): CellId | undefined {
   const { backup, home } = volume;
   const isPresent = (cell: CellId | undefined): boolean => cell !== undefined && state.cells.has(cell);
@@ -68,8 +68,8 @@ function restoringCell(state: ClusterState, volume: Volume): CellId | undefined 
 }
 
 /**
- * New data goes where the other volumes of its application are, because an LRP may mount them together. The first
- * volume goes where most space is.
+ * Prefers the cell with the application's other volumes, because an LRP may mount them together. Otherwise picks the
+ * one with the most free space.
  */
 export function cellForData(state: ClusterState, { domain }: Volume): CellId | undefined {
   const homes = new Set(

@@ -1,4 +1,4 @@
-/** What the API and the brain ask about volumes: where one is, and who mounts it. */
+/** Volume queries shared by the API and the brain: where a volume is, and what mounts it. */
 
 import { cellOfIndex, type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
 import { boundDirectory, type HostPath } from '../../model/host-mounts.ts';
@@ -24,11 +24,11 @@ import type { ClusterState } from './state.ts';
 export const volumeOf = ({ volumes }: Pick<ClusterState, 'volumes'>, id: VolumeId): Volume | undefined =>
   volumes.all.get(volumeKey(id))?.value;
 
-/** The volumes of which the cell holds any set of data. */
+/** Returns the volumes that the cell stores any copy of. */
 export const volumesOn = ({ volumes }: ClusterState, cellId: CellId): Volume[] =>
   [...(volumes.byCell.get(cellId) ?? [])].sort().flatMap((key) => volumes.all.get(key)?.value ?? []);
 
-/** An instance or a task that has a cell. So a container mounts the volume there, or may do so at any moment. */
+/** A placed instance or task, whose container has mounted the volume or may do so at any moment. */
 export interface Mounter {
   readonly guid: string;
   readonly cellId: CellId;
@@ -72,14 +72,14 @@ export interface VolumeUser {
   readonly guid: string;
   /** `guid` names a schedule, whose tasks need it. */
   readonly isSchedule?: true;
-  /** The sidecar that has it at `path`. Absent: the main container. */
+  /** The sidecar that mounts it. Unset for the main container. */
   readonly sidecar?: string;
-  /** Where its containers find the volume. */
+  /** The mount path in the container. */
   readonly path: string;
   readonly readOnly: boolean;
 }
 
-/** How the LRP uses the volume, by the definition that should run or the one that a failed update returns to. */
+/** Returns the LRP's mounts of the volume, in the desired definition and an update's rollback target. */
 function usesByLrp(state: ClusterState, lrp: DesiredLrp, id: VolumeId): VolumeUse[] {
   if (lrp.domain !== id.domain || lrp.removedAt !== undefined) return [];
   const from = activeRollout(state, lrp.guid)?.change?.from;
@@ -90,7 +90,7 @@ function usesByLrp(state: ClusterState, lrp: DesiredLrp, id: VolumeId): VolumeUs
   });
 }
 
-/** An LRP that is stopped or asleep needs the volumes of all its instances, because nobody knows how many return. */
+/** A stopped or sleeping LRP needs all its per-instance volumes, because any number of instances may start again. */
 function isOwnOfInstance(lrp: DesiredLrp, stem: string, name: string): boolean {
   if (!name.startsWith(`${stem}.`)) return false;
   const own = name.slice(stem.length + 1);
@@ -143,7 +143,7 @@ export function lrpsMounting(state: ClusterState, volumes: readonly VolumeId[]):
   return [...new Set(users.flatMap(({ guid }) => state.desired.get(guid as ProcessGuid)?.value ?? []))];
 }
 
-/** The volumes that an LRP mounts by its newest definition, also those of instances that it no longer has. */
+/** Returns the volumes that an LRP's desired definition mounts, including those of scaled-down instances. */
 export function volumesKept(state: ClusterState, guid: ProcessGuid): Volume[] {
   const lrp = state.desired.get(guid)?.value;
   const mounts = volumeMounts(lrp ?? {});
@@ -156,8 +156,8 @@ export function volumesKept(state: ClusterState, guid: ProcessGuid): Volume[] {
 }
 
 /**
- * These volumes, and all that must lie on the same cell because something mounts them together. So two services that
- * start first do not take two volumes apart that a third one needs.
+ * Returns these volumes and all that must share their cell because they are mounted together. This stops two services
+ * from separating volumes that a third needs.
  */
 export function linkedVolumes(state: ClusterState, ids: readonly VolumeId[]): VolumeId[] {
   const found = new Map(ids.map((id) => [id.name, id]));
@@ -183,7 +183,7 @@ function mountedWith(state: ClusterState, user: VolumeUser, id: VolumeId): Volum
   return uses.some((use) => isSameVolume(use, id)) ? uses : [];
 }
 
-/** What it mounts of the host, also through a volume with `o=bind`. */
+/** Returns the workload's bind mounts, including volumes with `o=bind`. */
 export function hostDirectoriesOf(state: ClusterState, work: Mounting): HostPath[] {
   const { domain } = work;
   return allMounts(work).flatMap((mount) => {

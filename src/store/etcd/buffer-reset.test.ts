@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { bufferReset } from './buffer-reset.ts';
 
-test('one lease is made a second after the last large write, and none after the close', async () => {
+test('grants one lease a second after the last large write, and none after closing', async () => {
   const clock = virtualClock();
   const grant = vi.fn(() => Promise.reject(new Error('no leader')));
   const reset = bufferReset(clock, grant);

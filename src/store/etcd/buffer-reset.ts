@@ -1,16 +1,16 @@
 /**
- * etcd 3.4 copies its buffer of recent writes for every extension of a lease, and large writes leave that buffer large.
- * With 1,250 cells, an idle etcd then needs five times as much CPU time. It drops the buffer only after a write
- * that has no record, such as a new lease. So the server asks for a short lease after large writes.
+ * etcd 3.4 copies its write buffer on every lease renewal, and large writes leave the buffer large. With 1,250 cells,
+ * an idle etcd then uses five times the CPU. Only a write without a record resets the buffer, so the server requests a
+ * short lease after large writes.
  */
 import type { Clock, Timer } from '../../base/clock.ts';
 
-/** The buffer begins with room for about twice as many records. */
+/** About half the buffer's initial capacity. */
 const largeCount = 250;
 const quietMs = 1_000;
 
 export interface BufferReset {
-  /** A write of so many mutations has ended. */
+  /** Reports a completed write of `count` mutations. */
   wrote(count: number): void;
   close(): void;
 }

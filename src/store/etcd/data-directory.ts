@@ -1,7 +1,4 @@
-/**
- * The directory with etcd's data on this host: it is prepared, checked for a disk that cannot be written, and moved away
- * when its data are of no use.
- */
+/** Manages etcd's data directory: creates it, checks that it is writable, and moves unusable data aside. */
 
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { access, constants, mkdir, open, readdir, rm } from 'node:fs/promises';
@@ -16,8 +13,8 @@ import { logTail } from './hand-over.ts';
 const prefix = 'data.left-';
 
 /**
- * Moves etcd's data away, so that the next member begins without any. Keeps only the newest of such directories.
- * @returns where the data are now; undefined when there were none
+ * Moves etcd's data aside so that the next member starts empty. Only the latest such directory is retained.
+ * @returns the new path, or undefined if there was no data
  */
 export function keepAsOldData(etcdFolder: string, now: number): string | undefined {
   const data = etcdDataDirectory(etcdFolder);
@@ -30,9 +27,9 @@ export function keepAsOldData(etcdFolder: string, now: number): string | undefin
   return aside;
 }
 
-// etcd 3.4 can be killed between creating its log and writing the first entry. Then it never serves again. So a marker
-// file is written before the first start, and removed before anybody hears that etcd serves. Data with the marker were
-// never acknowledged to anybody and may be replaced. Data without it are never touched.
+// If etcd 3.4 is killed between creating its log and writing the first entry, it never serves again. This marker is
+// written before the first start and removed before etcd is reported as ready. Marked data was never acknowledged and
+// can be replaced. Unmarked data is never touched.
 
 const markerOf = (dataDir: string): string => `${dataDir}/never-served`;
 
@@ -46,7 +43,7 @@ export async function markFirstStart(config: EtcdMemberConfig): Promise<void> {
   await writeDurably(markerOf(config.dataDir), text);
 }
 
-/** Await this before anybody hears that the member serves. The result survives a power failure. */
+/** Durably removes the marker. Await this before reporting the member as ready. */
 export async function markServed(dataDir: string): Promise<void> {
   // Without a marker there is nothing to remove, so a read-only disk does no harm here.
   if (await isMarked(dataDir)) await rm(markerOf(dataDir), { force: true });

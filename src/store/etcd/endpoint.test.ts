@@ -3,7 +3,7 @@ import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { x509Maker } from '../../base/node/x509-maker.ts';
 import { Endpoint } from './endpoint.ts';
 
-/** An endpoint whose certificate was just renewed, and the connections with the one before. */
+/** Creates an endpoint whose certificate was just renewed, and counts closes of the old connection. */
 async function renewed() {
   const clock = virtualClock();
   const validity = { notBefore: clock.now() - 1, notAfter: clock.now() + 1_000 };
@@ -25,7 +25,7 @@ async function renewed() {
   return { clock, endpoint, closed: () => closed };
 }
 
-it('lets connections with a certificate that was renewed end after a while', async () => {
+it('closes the old connection a minute after a certificate renewal', async () => {
   const { clock, endpoint, closed } = await renewed();
   await clock.advance(59_000);
   expect(closed()).toBe(0);
@@ -34,7 +34,7 @@ it('lets connections with a certificate that was renewed end after a while', asy
   expect(closed()).toBe(1);
 });
 
-it('has no process that ends wait for them', async () => {
+it('closes old connections immediately on shutdown', async () => {
   const { clock, endpoint, closed } = await renewed();
   endpoint.close();
   expect(closed()).toBe(1);

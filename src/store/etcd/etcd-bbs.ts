@@ -27,7 +27,7 @@ export interface EtcdBbs extends Bbs {
   close(): void;
 }
 
-/** Connects at the first call. Throws `InvalidConfig` without endpoints. */
+/** Connects lazily. Throws `InvalidConfig` if there are no endpoints. */
 export function etcdBbs({ endpoints, clock, log, rng, ...access }: EtcdBbsOptions): EtcdBbs {
   const connections = new EtcdConnections(endpoints, clock, rng, access);
   const reader = new EtcdReader(connections);

@@ -1,7 +1,7 @@
 /**
- * Sends mutations as etcd transactions. Hundreds of them share one outer transaction, which checks the fence, and each
- * still has its own result. Several transactions run at once. If the answer to one was lost, the next try finds out
- * whether it was written, so a change of etcd's leader costs time but causes no error.
+ * Commits mutations as nested etcd transactions. Hundreds share an outer transaction that checks the fence, but each
+ * has its own result, and several run concurrently. If a response is lost, the retry detects whether it was applied, so
+ * an etcd leader change causes a delay instead of an error.
  */
 import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -26,7 +26,7 @@ export interface CommitOptions {
 
 export class EtcdCommitter {
   readonly #connections: EtcdConnections;
-  /** Lower when this etcd allows fewer operations in a transaction. An outside etcd may. */
+  /** Reduced if etcd allows fewer operations per transaction, as an external etcd may. */
   #maxItems: number = defaults.txnMaxItems;
 
   constructor(connections: EtcdConnections) {
@@ -88,7 +88,7 @@ export class EtcdCommitter {
   }
 }
 
-/** Runs `send` for the batches, some at once. After a failure it sends no more and waits for those that run. */
+/** Sends up to `width` batches concurrently. After a failure, stops sending and waits for those in flight. */
 async function pipeline(
   batches: readonly Batch[],
   width: number,
@@ -110,8 +110,8 @@ async function pipeline(
 }
 
 /**
- * Whether a mutation can be sent again after its answer was lost. It must compare each key that it puts: then it cannot
- * be written twice, and the second try shows whether the first was written.
+ * Whether a mutation is safe to retry after a lost response. If it compares every key it puts, it cannot be applied
+ * twice, and the retry reveals whether the first attempt succeeded.
  */
 function showsWhetherItHappened({ compare, puts }: Mutation): boolean {
   const [first] = puts;

@@ -1,6 +1,6 @@
 /**
- * Connections to the members of one etcd. The client stays with a member while it answers, and otherwise continues to the
- * next. It repeats a call only when the call was certainly not carried out, or when carrying it out twice does no harm.
+ * Connections to an etcd cluster. The client sticks with a member while it responds, then fails over to the next. A
+ * call is only retried if it was definitely not applied, or is idempotent.
  */
 import type { Clock } from '../../base/clock.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
@@ -12,13 +12,13 @@ import { type Access, Endpoint, type Service } from './endpoint.ts';
 import { lateFailure, toFailure } from './etcd-errors.ts';
 import { type Connection, callOnce, isConnected, type Method } from './grpc.ts';
 
-/** One try of a call. */
+/** A call attempt in flight. */
 export interface Started {
   readonly connection: Connection;
   cancel(): void;
 }
 
-/** Starts one try of a call on a member. */
+/** Starts one attempt of a call on a member. */
 export type Attempt<T> = (
   endpoint: Endpoint,
   resolve: (value: T) => void,
@@ -30,7 +30,7 @@ export interface CallPolicy {
   /** The name of the call, for errors: `range`, `txn`. */
   readonly what: string;
   readonly service: Service;
-  /** Whether the call may be sent again when it is not known if it was carried out. */
+  /** Whether the call can be retried when its outcome is unknown. */
   readonly repeatable: boolean;
   /** Gives up when each member has refused once. */
   readonly isImpatient?: boolean | undefined;
@@ -38,11 +38,11 @@ export interface CallPolicy {
 }
 
 /**
- * How long a try waits while there are members that have not been asked. A member may have passed the call on to a
- * leader that died, and then never answers. The last member gets all the time that is left.
+ * Attempt timeout while untried members remain, because a member that forwarded the call to a dead leader never
+ * responds. The last member gets all the remaining time.
  */
 const attemptMs = 1_500;
-/** How long a try waits for a connection. */
+/** Connection timeout for each attempt. */
 const connectMs = 1_000;
 /**
  * The first wait must not be shorter. etcd 3.4 may drop a read that reaches a new leader before its first commit. Later
@@ -67,19 +67,19 @@ export class EtcdConnections {
     this.#endpoints = endpoints.map((address) => new Endpoint(address, clock, access));
   }
 
-  /** The member that gets the calls now. */
+  /** The member currently in use. */
   get current(): Endpoint {
     return this.#endpoints[this.#current] as Endpoint;
   }
 
-  /** Continues to the next member, unless another call has done so already. */
+  /** Fails over to the next member, unless another call already has. */
   leave(endpoint: Endpoint): void {
     if (endpoint === this.current) this.#current = (this.#current + 1) % this.#endpoints.length;
   }
 
   /**
-   * One request, one answer. Throws StoreFailure, or the signal's reason.
-   * @param requestOf returns what to send at the first try, the second, …
+   * Makes a unary call. Throws StoreFailure, or the signal's reason.
+   * @param requestOf builds the request for each attempt
    */
   unary<Request, Response>(
     method: Method<Request, Response>,
@@ -121,7 +121,7 @@ export class EtcdConnections {
     for (const endpoint of this.#endpoints) endpoint.close();
   }
 
-  /** Throws the failure when the call must not be repeated. Waits when every member has been asked. */
+  /** Rethrows the failure if the call cannot be retried. Backs off once every member has been tried. */
   async #pauseBeforeRetry(
     failure: StoreFailure,
     { repeatable, isImpatient, signal }: CallPolicy,

@@ -34,7 +34,7 @@ test.each([
   expect(failure.cause).toBe(error);
 });
 
-test('a failed connection names only its cause', () => {
+test('reports only the cause of a connection failure', () => {
   const text =
     'No connection established. Last error: Error: connect ECONNREFUSED 127.0.0.1:1. Resolution note: ';
   expect(toFailure(grpc(14, text), 'get').message).toBe(
@@ -42,12 +42,12 @@ test('a failed connection names only its cause', () => {
   );
 });
 
-test('a failure that is known already stays as it is', () => {
+test('returns an existing StoreFailure unchanged', () => {
   const failure = toFailure(grpc(14, 'etcdserver: no leader'), 'range');
   expect(toFailure(failure, 'something else')).toBe(failure);
 });
 
-test('a call that earlier tries left no time says nothing of a time below zero', () => {
+test('never reports a negative timeout', () => {
   expect(lateFailure('get', -222, 'lost').message).toBe('etcd: get: no response in time');
   expect(lateFailure('get', 500, 'lost').message).toBe('etcd: get: no response within 500 ms');
 });

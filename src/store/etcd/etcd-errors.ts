@@ -1,4 +1,7 @@
-/** Translates errors of gRPC and etcd. Some causes differ only in the text, so only this file looks at texts. */
+/**
+ * Translates gRPC and etcd errors. Some can only be distinguished by their message, so all message matching is confined
+ * to this file.
+ */
 
 import type { ErrorCode } from '../../base/core/errors.ts';
 import { type FailureKind, StoreFailure } from '../core/failure.ts';
@@ -13,7 +16,7 @@ interface Row {
 const noQuorum = "wait for quorum to be restored; run 'skep status' to see which servers are down";
 const tooBig = "reduce the size of the workload's routes, annotation, environment or task result";
 
-/** The first match counts. Sources: etcd's api/v3rpc/rpctypes/error.go, grpc-js. */
+/** The first match wins. Sources: etcd's api/v3rpc/rpctypes/error.go, grpc-js. */
 const byText: readonly Row[] = [
   { says: /etcdserver: no leader/, kind: 'refused', code: 'Unavailable', hint: noQuorum },
   { says: /rpc not supported for learner/, kind: 'refused', code: 'Unavailable' },
@@ -29,7 +32,7 @@ const byText: readonly Row[] = [
     code: 'Unavailable',
     hint: noQuorum,
   },
-  // An etcd that stops ends its calls so.
+  // Sent when etcd shuts down during a call.
   { says: /^Received RST_STREAM with code 0/, kind: 'lost', code: 'Unavailable', hint: noQuorum },
   { says: /required revision has been compacted/, kind: 'compacted', code: 'Unavailable' },
   { says: /^Received message larger than max/, kind: 'pageTooLarge', code: 'TooLarge', hint: tooBig },
@@ -49,7 +52,7 @@ const byText: readonly Row[] = [
   { says: /requested lease not found/, kind: 'final', code: 'ResourceNotFound', hint: 'register again' },
 ];
 
-/** For texts that the table does not know: the meaning of the gRPC status. */
+/** Fallback by gRPC status code, for unrecognized messages. */
 const byStatus: ReadonlyMap<number, Omit<Row, 'says'>> = new Map([
   [1, { kind: 'lost', code: 'Unavailable', hint: noQuorum }],
   [4, { kind: 'lost', code: 'Unavailable', hint: noQuorum }],
@@ -58,7 +61,7 @@ const byStatus: ReadonlyMap<number, Omit<Row, 'says'>> = new Map([
   [16, { kind: 'final', code: 'Unauthorized', hint: 'etcd requires credentials' }],
 ]);
 
-/** grpc-js wraps the cause of a failed connection in words about its own state. */
+/** Strips the boilerplate that grpc-js adds around a connection error. */
 export const plainly = (text: string): string =>
   text
     .replace(/^No connection established\. Last error: (Error: )?/, 'no connection: ')
@@ -79,9 +82,9 @@ export function toFailure(error: unknown, what: string): StoreFailure {
   return new StoreFailure(row?.kind ?? 'final', row?.code ?? 'Internal', detail, { ...hint, cause: error });
 }
 
-/** The error for a call without an answer in time. */
+/** Builds a timeout error. */
 export function lateFailure(what: string, ms: number, kind: 'refused' | 'lost'): StoreFailure {
-  // Earlier tries may have used all the time.
+  // Earlier attempts may have used up the deadline.
   const when = ms > 0 ? `within ${ms} ms` : 'in time';
   return new StoreFailure(kind, 'Unavailable', `etcd: ${what}: no response ${when}`, { hint: noQuorum });
 }

@@ -1,7 +1,6 @@
 /**
- * Follows the store: reads a snapshot, then watches from its revision on. After a break it resumes. If etcd has deleted
- * the changes meanwhile, it reads a new snapshot. From the break until the watch is back, the observer is told that its
- * copy may be old.
+ * Reads a snapshot, then watches from its revision. Resumes after a disconnect, or reads a new snapshot if the missed
+ * changes were compacted. The observer is marked stale until the watch is back.
  */
 import { type Clock, pause } from '../../base/clock.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
@@ -25,7 +24,7 @@ export interface FollowParts {
   readonly rng: Rng;
 }
 
-/** Without a majority a watch fails every second, so only the first, second, fourth, eighth, … failure is logged. */
+/** Without quorum a watch fails every second, so only failures 1, 2, 4, 8, … are logged. */
 const isPowerOfTwo = (count: number): boolean => (count & (count - 1)) === 0;
 
 /** Feeds the observer until the signal aborts. Throws only what the observer itself throws. */

@@ -1,4 +1,4 @@
-/** Creates, extends and ends leases in etcd. No lease is extended automatically. */
+/** Grants, renews and revokes etcd leases. Leases are never renewed automatically. */
 
 import { StoreFailure } from '../core/failure.ts';
 import type { Endpoint } from './endpoint.ts';
@@ -17,7 +17,7 @@ export class EtcdLeases {
   /** etcd counts whole seconds and raises values below its minimum, which is 2 s here. */
   async grant(ttlMs: number, signal: AbortSignal): Promise<string> {
     const request = { ttlSeconds: Math.max(1, Math.ceil(ttlMs / 1_000)) };
-    // If the answer is lost, the lease ends by itself.
+    // Safe to retry: if a response is lost, that lease simply expires.
     const policy = { what: 'lease grant', service: 'Lease', repeatable: true, signal } as const;
     const { id } = await this.#connections.unary(lease.grant, () => request, policy);
     return id;

@@ -1,6 +1,4 @@
-/**
- * Lists, adds and removes the members of etcd's cluster. Any voting member answers; a learner refuses all these calls.
- */
+/** Lists, adds and removes etcd members. Any voting member can serve these calls, but a learner rejects them. */
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -13,14 +11,14 @@ export interface EtcdMembersOptions {
   /** Client URL of a voting member: this server's own. */
   readonly clientUrl: string;
   readonly credentials?: StoreCredentials | undefined;
-  /** The status of the same member, shared with others who ask it. The caller closes it. */
+  /** A shared status reader for the same member. The caller closes it. */
   readonly status?: MemberStatusReader;
   readonly clock: Clock;
 }
 
 interface LastList {
   readonly askedAtMs: number;
-  /** How much of Raft's log was committed before. */
+  /** The Raft index before the list was read. */
   readonly raftIndex: number | undefined;
   readonly members: readonly Member[];
 }
@@ -69,8 +67,8 @@ class EtcdMembers implements OwnMembers {
   }
 
   /**
-   * Every change of the members is an entry of Raft's log. So the members are the same while it does not grow.
-   * Undefined: the member does not answer or knows no leader, so it may miss changes.
+   * Every membership change is a Raft log entry, so an unchanged index means unchanged members. Returns undefined if
+   * the member is unresponsive or has no leader, and so may be missing changes.
    */
   async #raftIndex(signal: AbortSignal, maxAgeMs: number): Promise<number | undefined> {
     const status = await this.#status?.read(signal, maxAgeMs).catch(() => undefined);
@@ -89,7 +87,7 @@ class EtcdMembers implements OwnMembers {
       const learner = { peerUrls: [peerUrl], learner: true };
       await this.#change(`add server ${server}`, options.signal, cluster.add, learner);
     } catch (error) {
-      // An earlier try added the member, and its answer was lost.
+      // An earlier attempt added the member, but its response was lost.
       if (!/Peer URLs already exists/i.test(String(error))) throw error;
     }
     return clusterOf(await this.list(options), server, peerUrl);
@@ -120,7 +118,7 @@ class EtcdMembers implements OwnMembers {
     await this.#change(`remove server ${server}`, options.signal, cluster.remove, { id });
   }
 
-  /** Only the leading member can give the leadership away, so that member is asked directly. */
+  /** Only the leader can transfer leadership, so the request goes directly to it. */
   async handOver(from: string, to: string, { signal }: { readonly signal: AbortSignal }): Promise<void> {
     const [giver, taker] = [await this.#find(from, signal), await this.#find(to, signal)];
     const what = `cannot transfer leadership from ${from} to ${to}`;
@@ -140,7 +138,7 @@ class EtcdMembers implements OwnMembers {
       const after = await client.call(maintenance.status, {}, call);
       const { alarms } = await client.call(maintenance.alarm, everyAlarm, call);
       for (const alarm of alarms) {
-        // The alarm of another member is not ended here. The alarm of a removed member is.
+        // Clear the alarms of this member and of removed members, but not of the others.
         if (alarm.alarm !== alarmType.NOSPACE || others.includes(alarm.memberId)) continue;
         await client.call(maintenance.alarm, { ...alarm, action: alarmAction.DEACTIVATE }, call);
       }
@@ -170,7 +168,7 @@ class EtcdMembers implements OwnMembers {
     });
   }
 
-  /** Changes the members. Answers from before the change are no longer used. */
+  /** Changes the membership and invalidates the cached list. */
   async #change<T>(what: string, signal: AbortSignal, method: Method<T, object>, request: T): Promise<void> {
     try {
       await this.#call(what, signal, method, request);
@@ -195,7 +193,7 @@ class EtcdMembers implements OwnMembers {
   }
 }
 
-/** Throws where etcd would give a less clear reason, or none. */
+/** Rejects additions for which etcd would give an unclear error, or none. */
 function refuseAdd(members: readonly Member[], server: string, peerUrl: string): void {
   const there = members.find((member) => member.peerUrls.includes(peerUrl));
   if (there) {
@@ -254,7 +252,7 @@ interface Refusal {
   readonly hint: string;
 }
 
-/** The refusals of etcd 3.4, in words for an operator. */
+/** Operator-friendly messages for etcd 3.4's membership errors. */
 const refusals: readonly Refusal[] = [
   {
     pattern: /too many learner members/,

@@ -1,4 +1,4 @@
-/** Asks one etcd member about its health, its metrics and its alarms: for the doctor. */
+/** Queries one etcd member's health, metrics and alarms for `skep doctor`. */
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import type { Clock } from '../../base/clock.ts';
@@ -25,7 +25,7 @@ export async function probeEtcd(options: EtcdProbeOptions): Promise<EtcdMetrics>
   const call = { clock, signal, deadlineMs, what: `metrics of the etcd member at ${clientUrl}` };
   try {
     const text = await callMember(call, () => metricsOf(options));
-    // Only a quorum tells of alarms: a member that is cut off has its metrics all the same.
+    // Listing alarms requires quorum, but a partitioned member still serves its metrics.
     const [unhealthy, response] = await Promise.all([
       askHealth(options),
       client.call(maintenance.alarm, everyAlarm, call).catch(() => undefined),

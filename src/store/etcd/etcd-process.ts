@@ -1,6 +1,6 @@
 /**
- * Starts, finds and ends the etcd process of this host. etcd keeps running when the agent ends. A process is identified
- * by pid and start time, because the system uses pids again.
+ * Starts, finds and stops this host's etcd process, which outlives the agent. Processes are identified by PID and start
+ * time, because PIDs are reused.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -23,7 +23,7 @@ export interface EtcdProcess {
   readonly startTime: number;
   /** The options that it runs with, as the kernel shows them. */
   readonly args: readonly string[];
-  /** Resolves with how it ended. Undefined when an earlier agent started it: then `isAlive` tells. */
+  /** Resolves with its exit status. Undefined if a previous agent started it, in which case poll `isAlive`. */
   readonly ended: Promise<EtcdExit> | undefined;
 }
 
@@ -41,7 +41,7 @@ function statOf(pid: number): ReturnType<typeof parseStat> {
   try {
     return parseStat(readFileSync(`/proc/${pid}/stat`, 'utf8'));
   } catch {
-    // The process has ended. There is no other way to find out.
+    // A failed read means that the process has exited.
     return undefined;
   }
 }
@@ -72,7 +72,7 @@ async function inspect(pid: number, binary: string, dataDir: string): Promise<Et
   try {
     words = parseCmdline(await readFile(`/proc/${pid}/cmdline`, 'utf8'));
   } catch {
-    // It has ended meanwhile.
+    // The process has exited in the meantime.
     return undefined;
   }
 
@@ -84,8 +84,8 @@ async function inspect(pid: number, binary: string, dataDir: string): Promise<Et
 }
 
 /**
- * Starts etcd in its own process session, with its output in etcd.log. Throws `InvalidConfig` when the binary is missing or
- * cannot run, `Unavailable` when the host lacks something.
+ * Starts etcd in its own session, logging to etcd.log. Throws `InvalidConfig` if the binary is missing or cannot run,
+ * and `Unavailable` if the host is out of resources.
  */
 export async function spawnEtcd(
   binary: string,
@@ -103,7 +103,7 @@ export async function spawnEtcd(
     const ended = exitOf(child);
     const pid = await pidOf(child, binary);
 
-    // A running etcd must not keep the agent from ending.
+    // A running etcd must not keep the agent from exiting.
     child.unref();
     const started = { pid, startTime: statOf(pid)?.startTime ?? 0, args, ended };
     await writePidFile(dataDir, started);
@@ -162,7 +162,7 @@ export function signalEtcd(target: EtcdProcess, name: 'SIGTERM' | 'SIGKILL'): vo
 }
 
 const pollMs = 100;
-/** An etcd that an earlier agent started is not our child, so we have to look. It may run for months. */
+/** An etcd started by a previous agent is not a child process, so it must be polled, possibly for months. */
 const steadyPollMs = 1_000;
 
 /** Resolves when the process has ended. Rejects with the signal's reason. */
@@ -221,7 +221,7 @@ async function readPidFile(dataDir: string): Promise<PidFile | undefined> {
   try {
     return pidFileSchema.parse(JSON.parse(await readFile(pidFile(dataDir), 'utf8')));
   } catch {
-    // The file is missing at first, and it is never half written. In all cases the search in /proc decides.
+    // The file is written atomically, but may not exist yet. Either way, fall back to searching /proc.
     return undefined;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Reads records from etcd. Large reads go page by page, all at the revision of the first page. If an answer is over the
- * message limit (16 MiB), or this etcd allows fewer keys in a transaction, the reader asks for half as much.
+ * Reads records from etcd. Large reads are paginated at the first page's revision. The request size is halved if a
+ * response exceeds the 16 MiB message limit, or etcd allows fewer keys per transaction.
  */
 import { defaults } from '../../model/defaults.ts';
 import type { ReadResult } from '../bbs.ts';
@@ -18,7 +18,7 @@ import {
 } from './range-wire.ts';
 import { decodeTxn, type TxnAnswer } from './txn-wire.ts';
 
-/** How often a listing may begin again after etcd has deleted its revision. */
+/** How many times a listing restarts after its revision is compacted. */
 const maxRestarts = 5;
 
 const rangeMethod = { path: '/etcdserverpb.KV/Range', encode: encodeRange, decode: decodeRange };
@@ -26,7 +26,7 @@ const keysMethod = { path: '/etcdserverpb.KV/Txn', encode: encodeKeys, decode: d
 
 export class EtcdReader {
   readonly #connections: EtcdConnections;
-  /** Lower when this etcd allows fewer operations in a transaction. An outside etcd may. */
+  /** Reduced if etcd allows fewer operations per transaction, as an external etcd may. */
   #maxKeys: number = defaults.pageSize;
 
   constructor(connections: EtcdConnections) {
@@ -76,7 +76,7 @@ export class EtcdReader {
     return { revision, records };
   }
 
-  /** The same, page by page as the caller asks. Fails when etcd has deleted that revision. */
+  /** Like `list`, but fetches pages on demand. Fails if the revision is compacted. */
   async *pages(prefix: string, signal: AbortSignal): AsyncGenerator<RangeAnswer> {
     const to = prefixEnd(prefix);
     let from = prefix;
@@ -99,7 +99,7 @@ export class EtcdReader {
     }
   }
 
-  /** Returns the failure when the question or the answer was too large and a smaller question is possible. */
+  /** Returns the failure instead of throwing if the request or response was too large and can be split. */
   async #unlessTooLarge<T>(size: number, ask: () => Promise<T>): Promise<T | StoreFailure> {
     try {
       return await ask();

@@ -1,6 +1,6 @@
 /**
- * One watch on one member, until it breaks. It joins the parts of a large transaction. When the member is silent, the
- * watch asks for an answer, because a dead connection must not look like a quiet cluster.
+ * Runs one watch on one member until it fails, reassembling fragmented transactions. It sends progress requests, so
+ * that a dead connection is not mistaken for an idle cluster.
  */
 import { type Clock, type Timer, toNextBeat } from '../../base/clock.ts';
 import { StoreFailure } from '../core/failure.ts';
@@ -12,16 +12,16 @@ import { openStream, type Stream } from './grpc.ts';
 import { prefixEnd } from './range-wire.ts';
 import { decodeWatch, encodeWatch, type WatchAnswer, type WatchQuestion } from './watch-wire.ts';
 
-/** How often the watch asks the member for an answer. */
+/** Interval between progress requests. */
 const probeEveryMs = 2_000;
-/** After this much silence the watch is given up. */
+/** The watch fails after this long without a response. */
 const silentMs = 4_000;
 /**
- * The limit while etcd collects the changes that this watch has missed. etcd says nothing until it has read all of
- * them, and a new watch would have to begin again. Measured: 6 s for 400,000 changes on two busy cores.
+ * The timeout while etcd collects missed changes. It sends nothing until it has read them all, and a new watch would
+ * start over. Measured: 6 s for 400,000 changes on two busy cores.
  */
 const catchUpMs = 30_000;
-/** How often a silent member is asked again. */
+/** Interval between progress requests once a response is overdue. */
 const askAgainMs = 500;
 
 type WatchStream = Stream<WatchQuestion, WatchAnswer>;
@@ -41,8 +41,8 @@ export interface WatchRequest {
 }
 
 /**
- * Resolves when the signal aborts. Throws StoreFailure when the watch broke, with kind `compacted` when etcd has deleted
- * the revision.
+ * Resolves when the signal aborts. Throws StoreFailure if the watch fails, with kind `compacted` if the revision is
+ * gone.
  */
 export async function watch(request: WatchRequest): Promise<void> {
   const { endpoint, signal } = request;
@@ -82,7 +82,7 @@ export async function watch(request: WatchRequest): Promise<void> {
   }
 }
 
-/** Passes changes on. Throws when the member has ended the watch. */
+/** Reassembles and forwards changes. Throws if the member cancels the watch. */
 function collector(request: WatchRequest): (answer: WatchAnswer) => void {
   let fragments: Change[] = [];
   let revision = 0;
@@ -109,8 +109,8 @@ function broken({ address }: Endpoint, reason: string): StoreFailure {
 }
 
 /**
- * Rejects when the member was silent for too long. Time in which this process was paused does not count, because the
- * timers then run before the data that have arrived are read.
+ * Rejects if the member is unresponsive for too long. Process pauses are excluded, because timers then fire before
+ * pending data is read.
  */
 class Liveness {
   readonly #clock: Clock;
@@ -143,7 +143,10 @@ class Liveness {
     this.#timer = this.#clock.after(probeEveryMs, tick);
   }
 
-  /** @param created the watch was accepted; a member without missed changes answers the next question at once */
+  /**
+   * @param created the watch was just accepted. A member with no backlog responds to the next progress request
+   * immediately
+   */
   readonly heard = (created: boolean): void => {
     this.#heardAt = this.#clock.monotonic();
     this.#catchesUp = created;

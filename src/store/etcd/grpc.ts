@@ -4,7 +4,7 @@ import { type ChannelOptions, Client, connectivityState, credentials, Metadata }
 /** Certificates and key for a client of etcd (PEM). */
 export interface StoreMaterial {
   readonly rootCertificate: Buffer;
-  /** Absent: an outside etcd that does not ask for a certificate. */
+  /** Omitted for an external etcd that does not require a client certificate. */
   readonly privateKey?: Buffer;
   readonly certChain?: Buffer;
   /** Whether the certificate must contain the address. False for Skep's own members: see `anyAddress`. */
@@ -22,7 +22,7 @@ export interface Method<Request, Response> {
   readonly decode: (bytes: Buffer) => Response;
 }
 
-/** A stream that is written and read. */
+/** A bidirectional stream. */
 export interface Stream<Request, Response> {
   write(request: Request): void;
   cancel(): void;
@@ -31,13 +31,13 @@ export interface Stream<Request, Response> {
   on(event: 'end', listener: () => void): void;
 }
 
-/** A connection to one member. It connects at the first call, and again after a loss. */
+/** A connection to one member. It connects lazily and reconnects automatically. */
 export type Connection = Client;
 
 const common: ChannelOptions = {
   // Counting every call would only serve a debugging service that Skep does not offer.
   'grpc.enable_channelz': 0,
-  // gRPC would take the proxy of the host, which is for peers outside the cluster.
+  // Ignore the host's HTTP proxy, which is meant for traffic leaving the cluster.
   'grpc.enable_http_proxy': 0,
   // Without this, gRPC waits up to two minutes before it connects again to a member that was down.
   'grpc.initial_reconnect_backoff_ms': 100,
@@ -73,7 +73,7 @@ export function dial(
 export const isConnected = (connection: Connection): boolean =>
   connection.getChannel().getConnectivityState(false) === connectivityState.READY;
 
-/** `hasleader`: a member without a leader refuses the call at once. Otherwise it would hold it. */
+/** With `hasleader`, a member that has no leader rejects the call immediately instead of blocking. */
 export function withLeader(): Metadata {
   const metadata = new Metadata();
   metadata.set('hasleader', 'true');
@@ -88,10 +88,10 @@ interface Caller<Response> {
 const asItIs = (bytes: Buffer): Buffer => bytes;
 
 /**
- * One request, one answer. Returns a function that cancels the call.
+ * Makes a unary call and returns a function that cancels it.
  *
- * Node frees an ended call only in a full garbage collection, with all that the call refers to. So gRPC gets only bytes,
- * and the call lets go of its caller.
+ * Node only frees a finished call, and everything it references, in a full GC. So gRPC is given only bytes, and the
+ * call drops its reference to the caller.
  */
 export function callOnce<Request, Response>(
   connection: Connection,
@@ -112,7 +112,7 @@ export function callOnce<Request, Response>(
   return () => call.cancel();
 }
 
-/** Opens a stream to a member. It ends when the member loses the majority, because its data could then be old. */
+/** Opens a stream to a member. It ends if the member loses quorum, because its data could then be stale. */
 export const openStream = <Request, Response>(
   connection: Connection,
   { path, encode, decode }: Method<Request, Response>,

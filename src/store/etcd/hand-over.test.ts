@@ -10,27 +10,27 @@ beforeEach(async () => {
 });
 afterEach(() => rm(folder, { recursive: true }));
 
-test('a log that is not there yet is empty', async () => {
+test('treats a missing log as empty', async () => {
   expect(await logSize(folder)).toBe(0);
   expect(await logTail(folder, 0)).toBe('');
   expect(await rotateLog(folder, 1)).toBe(false);
 });
 
-test('the tail begins where the present process began', async () => {
+test('tails the log from the start of the current process', async () => {
   await appendFile(etcdLogPath(folder), 'old words\n');
   const start = await logSize(folder);
   await appendFile(etcdLogPath(folder), 'new words\n');
   expect(await logTail(folder, start)).toBe('new words\n');
 });
 
-test('the tail of a long log is its end only', async () => {
+test('limits the tail to the last 64 KiB', async () => {
   await appendFile(etcdLogPath(folder), `${'x'.repeat(100_000)}the end`);
   const tail = await logTail(folder, 0);
   expect(tail).toHaveLength(64 * 1024);
   expect(tail.endsWith('the end')).toBe(true);
 });
 
-test('a log that grew too large is moved aside under the writer’s feet', async () => {
+test('rotates an oversized log while the writer has it open', async () => {
   const writer = await open(etcdLogPath(folder), 'a');
   await writer.write('first words\n');
   expect(await rotateLog(folder, 100)).toBe(false);

@@ -14,7 +14,7 @@ import { cluster, maintenance } from './messages.ts';
 
 const deadlineMs = 2_000;
 
-/** Logs a failure and continues: etcd then hands over in its own way. */
+/** Failures are only logged, because etcd then transfers leadership itself. */
 export async function handOver(options: {
   readonly clientUrl: string;
   readonly credentials?: StoreCredentials | undefined;

@@ -37,7 +37,7 @@ function fixture() {
   return { keepAlives, streams, results, ask, askMany, renew };
 }
 
-test('a stream has one question at a time, and is used again after its answer', () => {
+test('sends one request at a time per stream, and reuses the stream after a response', () => {
   const { streams, results, ask } = fixture();
   ask('a');
   ask('b');
@@ -48,7 +48,7 @@ test('a stream has one question at a time, and is used again after its answer', 
   expect(results).toEqual(['b false', 'a true']);
 });
 
-test('a member that answers nothing gets 256 streams, and one that answers gets up to 1,024', () => {
+test('opens 256 streams to an unresponsive member, and up to 1,024 to a responsive one', () => {
   const { streams, askMany } = fixture();
   askMany(3_000);
   expect(streams).toHaveLength(256);
@@ -57,7 +57,7 @@ test('a member that answers nothing gets 256 streams, and one that answers gets 
   expect(streams.flatMap(({ asked }) => asked)).toHaveLength(2_048);
 });
 
-test('questions for one lease share an answer only if it is sent after both', () => {
+test('coalesces requests for a lease only while they are still queued', () => {
   const { streams, results, ask, askMany } = fixture();
   askMany(256);
   ask('0');
@@ -68,7 +68,7 @@ test('questions for one lease share an answer only if it is sent after both', ()
   expect(results).toEqual(['0 true', '0 false', '0 false']);
 });
 
-test('a question that is taken back is not sent, and a stream without an answer is given up', () => {
+test('does not send a cancelled request, and drops an unresponsive stream', () => {
   const { streams, results, ask, askMany } = fixture();
   const [late, cancelled] = askMany(256);
   ask('never').takeBack(true);
@@ -81,7 +81,7 @@ test('a question that is taken back is not sent, and a stream without an answer 
   expect(results).toEqual([]);
 });
 
-test('a stream that breaks fails only its own question, and is not used again', () => {
+test('a broken stream fails only its own request, and is not reused', () => {
   const { streams, results, ask, askMany } = fixture();
   askMany(3);
   streams[0]?.answer();
@@ -103,7 +103,7 @@ test('the streams of an old connection end as soon as they are idle', () => {
   expect(streams.map(({ isCancelled }) => isCancelled)).toEqual([true, true, false]);
 });
 
-test('closing fails all questions, also those that wait, and leaves no stream', () => {
+test('closing fails all requests, including queued ones, and cancels all streams', () => {
   const { keepAlives, streams, results, askMany } = fixture();
   askMany(300);
   keepAlives.close();

@@ -1,7 +1,7 @@
 /**
- * Extends leases over streams that stay open. 1,250 cells ask 625 times a second, and a new stream for each call would
- * cost too much. A few streams are too slow: etcd answers the questions of a stream one by one, and before each answer
- * it applies all writes that wait. So each stream has one question at a time, and a busy store gets more streams.
+ * Renews leases over a pool of long-lived streams, because a new stream per call is too costly at 625 renewals a second
+ * (1,250 cells). etcd handles each stream's requests serially and applies all pending writes before each one. So each
+ * stream carries one request at a time, and the pool grows when the store is busy.
  */
 
 import { StoreFailure } from '../core/failure.ts';
@@ -17,19 +17,19 @@ interface Question {
 
 interface Asked {
   readonly connection: Connection;
-  /** @param suspect the stream did not answer and is given up too */
+  /** @param suspect also drops the stream, because it did not respond */
   takeBack(suspect: boolean): void;
 }
 
-/** The most streams to one member. For 1,250 cells, that is enough while an answer takes up to 1.6 s. */
+/** Maximum streams per member. Enough for 1,250 cells with response times up to 1.6 s. */
 const streamsMax = 1_024;
 /**
- * The most streams that wait for their first answer. After a stall many streams time out, and to open all of them again
- * at once would cause the next stall.
+ * Maximum streams awaiting their first response. Many time out after a stall, and reopening them all at once would
+ * cause another.
  */
 const newStreamsMax = 256;
 
-/** The calls that wait for the extension of one lease. */
+/** The calls waiting on one lease renewal. */
 interface Extension {
   readonly questions: Set<Question>;
   /** Undefined until it is sent. */
@@ -47,7 +47,7 @@ export class KeepAlives {
   readonly #lanes = new Set<Lane>();
   readonly #unproven = new Set<Lane>();
   #idle: Lane[] = [];
-  /** What is not sent yet, by lease. The oldest is first. */
+  /** Unsent renewals by lease, oldest first. */
   readonly #queue = new Map<string, Extension>();
   #connection: Connection | undefined;
 
@@ -55,7 +55,7 @@ export class KeepAlives {
     this.#endpoint = endpoint;
   }
 
-  /** Extends a lease. `resolve` is told whether the lease still exists. */
+  /** Renews a lease. `resolve` receives whether the lease still exists. */
   ask(leaseId: string, question: Question): Asked {
     const connection = this.#connect();
     const extension = this.#queue.get(leaseId) ?? { questions: new Set(), lane: undefined };

@@ -1,7 +1,6 @@
 /**
- * The election for an outside etcd, where Skep cannot follow Raft's leader. A server that finds no leader's record
- * writes its own, under a lease. A record with its own name is from before a restart, so it replaces that record at
- * once.
+ * Leader election for an external etcd, where Skep cannot follow the Raft leader. A server that finds no leader record
+ * writes its own under a lease. A record with its own name predates a restart, and is replaced immediately.
  */
 import { pause } from '../../base/clock.ts';
 import { defaults } from '../../model/defaults.ts';

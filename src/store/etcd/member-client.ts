@@ -1,7 +1,4 @@
-/**
- * Calls to one etcd member about that member. No call is repeated, because the caller asks often and needs the current
- * answer.
- */
+/** Calls to one specific etcd member. They are never retried, because callers poll and need a current result. */
 import { Metadata, type ServiceError } from '@grpc/grpc-js';
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -92,12 +89,12 @@ const hints = {
   failed: 'check that etcd is running on that server, and see etcd.log in its data directory',
 };
 
-// The status of one member. A call costs a millisecond of CPU time, so a caller may accept an older answer.
+// Reads one member's status. Each call costs 1 ms of CPU time, so callers can accept a cached result.
 
 export interface MemberStatusReader {
   /**
-   * Throws `Unavailable` when the member does not answer within a second.
-   * @param maxAgeMs accepts an answer that is at most this old; 0 or absent: always asks
+   * Throws `Unavailable` if the member does not respond within a second.
+   * @param maxAgeMs accepts a cached result up to this age. Defaults to 0, which always queries
    */
   read(signal: AbortSignal, maxAgeMs?: number): Promise<MemberStatus>;
   close(): void;

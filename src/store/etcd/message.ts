@@ -11,16 +11,16 @@ export const { Reader, Writer } = protobuf;
 export type Reader = protobuf.Reader;
 export type Writer = protobuf.Writer;
 
-/** A whole number of 64 bits. It is exact up to 2^53, which no revision reaches. */
+/** Reads a 64-bit integer. Exact up to 2^53, which no revision reaches. */
 export function readNumber(reader: Reader): number {
   const value = reader.uint64();
   if (typeof value === 'number') return value;
-  // V8 keeps a small integer inside its record. The result of the multiplication would be an object of its own.
+  // V8 stores small integers inline, but would box the result of the multiplication.
   if (value.high === 0 && value.low >= 0) return value.low;
   return (value.high >>> 0) * 2 ** 32 + (value.low >>> 0);
 }
 
-/** All 64 bits, without a sign. */
+/** Reads an unsigned 64-bit integer exactly. */
 function readBits(reader: Reader): bigint {
   const value = reader.uint64();
   if (typeof value === 'number') return BigInt(value);
@@ -58,14 +58,14 @@ export const flag: Type<boolean> = {
   read: (reader) => reader.bool(),
 };
 
-/** All 64 bits as decimal text, with a sign. */
+/** A signed 64-bit integer as a decimal string. */
 export const decimal: Type<string> = {
   zero: '0',
   write: (writer, tag, value) => writer.uint32(tag).int64(value),
   read: (reader) => BigInt.asIntN(64, readBits(reader)).toString(),
 };
 
-/** All 64 bits as hexadecimal text, without a sign. */
+/** An unsigned 64-bit integer as a hex string. */
 export const hex: Type<string> = {
   zero: '0',
   write: (writer, tag, value) => writer.uint32(tag).uint64(BigInt(`0x${value}`).toString()),

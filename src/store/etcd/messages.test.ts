@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { readAs, writeAs } from '../../../test/kit/store/etcd-schema.ts';
 import { cluster, lease, maintenance } from './messages.ts';
 
-it('writes what is asked of members and leases', () => {
+it('encodes member and lease requests', () => {
   const add = cluster.add.encode({ peerUrls: ['http://a:1', 'http://b:1'], learner: true });
   expect(readAs('MemberAddRequest', add)).toEqual({
     peerURLs: ['http://a:1', 'http://b:1'],
@@ -15,7 +15,7 @@ it('writes what is asked of members and leases', () => {
   expect(maintenance.status.encode({})).toHaveLength(0);
 });
 
-it('reads members and a status, with zero for what does not come', () => {
+it('decodes members and status, with zero values for missing fields', () => {
   const members = [
     { ID: '18446744073709551361', name: 'a', peerURLs: ['p1', 'p2'], clientURLs: ['c'] },
     { ID: '5', isLearner: true },

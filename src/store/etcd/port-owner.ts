@@ -8,8 +8,8 @@ import { splitPort, withPort } from '../../model/address.ts';
 import { listenerInode } from '../core/proc.ts';
 
 /**
- * Throws `Unavailable` when another process listens there, which it names if possible, or when this host does not have
- * the address now. Throws `InvalidConfig` when the agent is not allowed to use the port.
+ * Throws `Unavailable` if the port is in use (naming the process if possible) or the host does not have the address.
+ * Throws `InvalidConfig` if the agent may not bind the port.
  */
 export async function assertPortFree(url: string, field: string): Promise<void> {
   const { host: hostname = '', port = 0 } = splitPort(new URL(url).host) ?? {};

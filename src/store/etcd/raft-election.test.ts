@@ -14,12 +14,12 @@ const forever = new AbortController().signal;
 
 let clock: VirtualClock;
 let bbs: MemoryBbs;
-/** The member that leads Raft; '0': none. */
+/** The Raft leader's member ID, or '0' for none. */
 let raftLeader: string;
 let raftTerm: number;
 let learners: Set<string>;
 let silent: Set<string>;
-/** As if the member had logged something. */
+/** Callbacks that simulate a write to a member's log. */
 let stirs: (() => void)[];
 
 beforeEach(() => {
@@ -99,7 +99,7 @@ async function takeRecord(server: string): Promise<void> {
   await bbs.commit([{ compare: [], puts: [{ key: leaderKey, value }] }], { signal: forever });
 }
 
-/** As SIGKILL does it: no clean-up, the lease is left to run out. */
+/** Simulates SIGKILL: there is no cleanup, so the lease is left to expire. */
 function vanish(dead: Agent): void {
   bbs.setAvailable(false);
   dead.stop();
@@ -120,11 +120,11 @@ describe('follows Raft', () => {
     expect(b.terms.map((term) => term.raftTerm)).toEqual([8]);
   });
 
-  test('when the members log a change, the lead moves before the next regular look', async () => {
+  test("a write to etcd's log moves leadership before the next regular poll", async () => {
     const [a, b] = [agent('a'), agent('b')];
     await clock.advance(10_700);
     for (const stir of stirs) stir();
-    // The status follows the log.
+    // The status lags behind the log.
     await clock.advance(15);
     [raftLeader, raftTerm] = ['b', 8];
     await clock.advance(60);
@@ -140,7 +140,7 @@ describe('follows Raft', () => {
     expect(a.terms[0]).toMatchObject({ raftTerm: 7, fence: { key: leaderKey, revision: record?.revision } });
   });
 
-  test('Raft’s new leader takes the brain while the old record still stands', async () => {
+  test('a new Raft leader takes over without waiting for the old record to expire', async () => {
     const a = agent('a');
     const b = agent('b');
     await clock.advanceUntil(() => a.leads, limitMs);
@@ -152,7 +152,7 @@ describe('follows Raft', () => {
     expect(a.lost.join()).toContain('b is the leader now');
   });
 
-  test('an own record of an earlier life is replaced, not trusted', async () => {
+  test('replaces its own record from before a restart', async () => {
     const old = encode('leader', { v: 1, server: 'a', raftTerm: 6, since: 0 });
     await bbs.commit([{ compare: [], puts: [{ key: leaderKey, value: old }] }], { signal: forever });
     const before = (await bbs.read([leaderKey], { signal: forever })).records[0];
@@ -169,7 +169,7 @@ describe('follows Raft', () => {
     expect(a.lost.join()).toContain('no longer the Raft leader');
   });
 
-  test('a leader whose member leads on reads its record seldom, and still finds another one', async () => {
+  test('a stable leader rarely reads its record, but still notices a takeover', async () => {
     const a = agent('a');
     await clock.advanceUntil(() => a.leads, limitMs);
     const read = vi.spyOn(bbs, 'read');
@@ -181,7 +181,7 @@ describe('follows Raft', () => {
     expect(a.lost.join()).toContain('b is the leader now');
   });
 
-  test('Raft had another leader in between: the record is read at once', async () => {
+  test('rereads the record promptly when the Raft term changes', async () => {
     const a = agent('a');
     await clock.advanceUntil(() => a.leads, limitMs);
     raftTerm = 9;
@@ -190,7 +190,7 @@ describe('follows Raft', () => {
     expect(a.lost.join()).toContain('b is the leader now');
   });
 
-  test('a status that is not answered for a while ends nothing, for fifteen seconds the term', async () => {
+  test('tolerates status failures for up to fifteen seconds, then ends the term', async () => {
     const a = agent('a');
     await clock.advanceUntil(() => a.leads, limitMs);
     silent.add('a');
@@ -204,7 +204,7 @@ describe('follows Raft', () => {
     expect(a.lost.join()).toContain('connection refused');
   });
 
-  test('[diego 364] a store that does not answer for a whole lease ends the term', async () => {
+  test('[diego 364] ends the term if the store is unavailable for a whole lease', async () => {
     const a = agent('a');
     await clock.advanceUntil(() => a.leads, limitMs);
     bbs.setAvailable(false);
@@ -241,7 +241,7 @@ describe('when Raft’s leader has no agent', () => {
     expect(again.terms).toHaveLength(1);
   });
 
-  test('a learner does not stand in, and nobody does while Raft has no leader', async () => {
+  test('a learner never stands in, nor does any server while Raft has no leader', async () => {
     learners.add('b');
     const b = agent('b');
     await clock.advance(20_000);
@@ -255,8 +255,8 @@ describe('when Raft’s leader has no agent', () => {
   });
 });
 
-describe('what leads', () => {
-  test('that fails is started again, later each time', async () => {
+describe('the lead callback', () => {
+  test('is restarted with backoff when it fails', async () => {
     const startedAt: number[] = [];
     agent('a', async () => {
       startedAt.push(clock.now());
@@ -267,7 +267,7 @@ describe('what leads', () => {
     expect(waits[3]).toBeGreaterThan(waits[0] ?? Infinity);
   });
 
-  test('that does not stop is not started a second time, until it has stopped', async () => {
+  test('is not restarted until its previous run has stopped', async () => {
     let finish = (): void => undefined;
     const a = agent('a', () => new Promise((resolve) => (finish = resolve)));
     await clock.advanceUntil(() => a.leads, limitMs);
@@ -280,7 +280,7 @@ describe('what leads', () => {
     await clock.advanceUntil(() => a.terms.length === 2, limitMs);
   });
 
-  test('that does not stop holds up the end of the campaign for a bounded time only', async () => {
+  test('delays the end of the campaign for only a bounded time if it hangs', async () => {
     const a = agent('a', () => new Promise(() => undefined));
     await clock.advanceUntil(() => a.leads, limitMs);
     let ended = false;

@@ -1,10 +1,10 @@
 /**
- * The election for Skep's own etcd: the brain runs on the server whose etcd member leads Raft. Each agent asks its own
- * member twice a second, and at once when the member logs something, as it does in an election. When the member leads,
- * the agent takes the leader's record at once, without waiting for a lease to end.
+ * Leader election for Skep's own etcd: the brain runs on the server whose member is the Raft leader. Each agent polls
+ * its member twice a second, and whenever the member logs something, as it does in an election. The Raft leader's agent
+ * takes over the leader record without waiting for its lease to expire.
  *
- * There is one exception. If the agent of Raft's leader is dead but its etcd still runs, the record expires. Then any
- * other server with a voting member takes it, until Raft's leader has an agent again.
+ * If that agent dies while its etcd keeps running, the record expires. Any other voting server then stands in until the
+ * Raft leader has an agent again.
  */
 import { type Clock, pause, toNextBeat, wakeableSleep } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
@@ -31,7 +31,7 @@ export function raftElection(options: RaftElectionOptions): Election {
   };
 }
 
-/** The waits begin short after each sign of a change, because etcd logs a change before its status shows it. */
+/** Polls rapidly after each sign of a change, because etcd logs a change before its status reflects it. */
 function pollWaits({ clock, watch }: RaftElectionOptions, longMs: number, until: AbortSignal): Rule['wait'] {
   const shortMs = defaults.raftStirredPollMs;
   const rest = wakeableSleep(clock, until);
@@ -54,7 +54,7 @@ function pollWaits({ clock, watch }: RaftElectionOptions, longMs: number, until:
 function ruleOf(options: RaftElectionOptions, until: AbortSignal): Rule {
   const { bbs, clock } = options;
   const vacancy = vacancyWatch(options);
-  /** The last look at which the member did not lead. */
+  /** The last poll at which the member was a follower. */
   let followed = { raftTerm: -1, atMs: 0 };
   return {
     wait: pollWaits(options, defaults.raftStatusPollMs, until),
@@ -129,9 +129,9 @@ function raftWatch(options: RaftElectionOptions, raftTerm: number): Pick<Right, 
 }
 
 /**
- * Resolves when this server's member no longer leads, or has not answered for fifteen seconds. One lost answer does not
- * matter. There is no hurry, because the fence refuses the writes of an old leader.
- * @param heard is called with each answer, and with undefined when there was none
+ * Resolves when this server's member loses leadership or has been unresponsive for fifteen seconds. There is no hurry,
+ * because the fence rejects a former leader's writes.
+ * @param heard called with each status, or with undefined if the poll failed
  */
 async function raftLost(
   options: RaftElectionOptions,

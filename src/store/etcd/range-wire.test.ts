@@ -4,7 +4,7 @@ import { decodeRange, encodeKeys, encodeRange, prefixEnd } from './range-wire.ts
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 
-it('writes a range, and the reading of some keys at one revision', () => {
+it('encodes a range request and a multi-key read at one revision', () => {
   const range = encodeRange({ from: '/skep/', to: prefixEnd('/skep/'), limit: 500, revision: 2 ** 40 + 7 });
   expect(readAs('RangeRequest', range)).toMatchObject({
     key: bytes('/skep/'),
@@ -20,7 +20,7 @@ it('writes a range, and the reading of some keys at one revision', () => {
   });
 });
 
-it('reads a page, and which of its records are under a lease', () => {
+it('decodes a page and identifies its leased records', () => {
   const kvs = [
     {
       key: bytes('a'),

@@ -1,4 +1,4 @@
-/** Writes etcd's read requests as bytes and reads the answers. */
+/** Encodes etcd's read requests and decodes the responses. */
 import type { StoredRecord } from '../core/records.ts';
 import { etcd } from './definitions.ts';
 import { endOfNested, Reader, Writer } from './message.ts';
@@ -12,12 +12,12 @@ export interface RangeQuestion {
   /** The first key after the range. */
   readonly to: string;
   readonly limit: number;
-  /** 0: the newest. */
+  /** Use 0 for the latest revision. */
   readonly revision: number;
 }
 
 export interface RangeAnswer {
-  /** The revision at which it was read. If an older one was requested, this is the newest. */
+  /** The store's current revision, even if an older one was requested. */
   readonly revision: number;
   readonly records: readonly StoredRecord[];
   /** The keys that have a lease. */
@@ -52,7 +52,7 @@ export function decodeRange(bytes: Buffer): RangeAnswer {
 
 export interface KeysQuestion {
   readonly keys: readonly string[];
-  /** 0: the newest. */
+  /** Use 0 for the latest revision. */
   readonly revision: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Keeps one etcd member running. It starts etcd, or takes over the one that an earlier agent started, and restarts it
- * when it dies. When the signal aborts, only the supervision ends and etcd keeps running. `stop` ends etcd.
+ * Supervises one etcd member: starts it or adopts one from a previous agent, and restarts it when it dies. Aborting the
+ * signal leaves etcd running, while `stop` shuts it down.
  */
 import { resolve } from 'node:path';
 import { type Clock, pause, toNextBeat } from '../../base/clock.ts';
@@ -30,11 +30,11 @@ import { assertPortFree } from './port-owner.ts';
 export interface EtcdOptions extends EtcdMemberConfig {
   /** A path, or a name to find in PATH. */
   readonly binary: string;
-  /** An etcd that runs has another version: it is restarted, and not taken over. */
+  /** Restarts a running etcd instead of adopting it, because it has a different version. */
   readonly replacesRunning?: boolean;
-  /** For clients of this member, with `tls`. */
+  /** Client credentials for this member, if `tls` is set. */
   readonly credentials?: StoreCredentials | undefined;
-  /** Shared with others who ask this member. The caller closes it. */
+  /** A shared status reader for this member. The caller closes it. */
   readonly status?: MemberStatusReader;
   readonly clock: Clock;
   readonly log: Log;
@@ -43,9 +43,9 @@ export interface EtcdOptions extends EtcdMemberConfig {
 }
 
 export interface EtcdHealth {
-  /** `starting`: the process runs but does not serve yet, usually because there is no majority. */
+  /** `starting`: the process is running but not serving, usually for lack of quorum. */
   readonly state: 'starting' | 'running' | 'down';
-  /** Why it does not run, for an operator. '' when it does. */
+  /** Why it is not serving, for operators. Empty if it is. */
   readonly reason: string;
   /** The cluster has removed this member, so it will never serve again. */
   readonly isRemoved?: boolean;
@@ -56,18 +56,16 @@ export interface EtcdSupervisor {
   /** The pid of the running process. */
   readonly pid: number | undefined;
   /**
-   * Resolves when etcd answers and knows a leader. Throws at once what only an operator can change (`InvalidConfig`),
+   * Resolves once etcd responds and has a leader. Throws `InvalidConfig` immediately for errors that need an operator,
    * and `Unavailable` after `deadlineMs`.
    */
   ready(deadlineMs: number, signal: AbortSignal): Promise<void>;
   /**
-   * Restarts etcd with other certificate files, because it reads some of them only at its start. Resolves when it
-   * answers again. Throws `Unavailable` after `deadlineMs`, but the supervision keeps trying.
+   * Restarts etcd with new certificate files, some of which it only reads at startup. Resolves once it is ready. Throws
+   * `Unavailable` after `deadlineMs`, but the supervisor keeps trying.
    */
   restart(tls: EtcdTls, deadlineMs: number, signal: AbortSignal): Promise<void>;
-  /**
-   * Hands over the leadership, then ends etcd (SIGTERM, 10 s, SIGKILL) and the supervision. Further calls do nothing.
-   */
+  /** Transfers leadership, then stops etcd (SIGTERM, then SIGKILL after 10 s) and the supervisor. Idempotent. */
   stop(): Promise<void>;
   /** Resolves when the supervision has ended. */
   readonly done: Promise<void>;
@@ -85,9 +83,9 @@ export async function startEtcd(given: EtcdOptions): Promise<EtcdSupervisor> {
 }
 
 const restartBackoff = { firstMs: 500, maxMs: 30_000 };
-/** After this long the process counts as started, and its end as a new first failure. */
+/** Uptime after which the restart backoff resets. */
 const steadyAfterMs = 60_000;
-/** The election asks as often, so its answer is usually new enough. */
+/** The election polls at least this often, so its cached status is usually fresh enough. */
 const servingProbeMs = defaults.raftLeadingPollMs;
 const rotateEveryMs = 30_000;
 /** How often a disk that cannot be written is checked. */
@@ -102,11 +100,11 @@ class Supervision implements EtcdSupervisor {
   #process: EtcdProcess | undefined;
   /** Where the log of the running process begins. */
   #logStart = 0;
-  /** Whether the marker of the first start is gone. */
+  /** Whether the first-start marker has been removed. */
   #hasServed = false;
-  /** The data can never serve, so they are moved away before the next start. */
+  /** The data is unusable and will be moved aside before the next start. */
   #mustBeginAnew = false;
-  /** This restart was requested, so the end of etcd is no failure. */
+  /** A restart was requested, so etcd's exit is not a failure. */
   #isRestarting = false;
   #isRemoved = false;
   #stopping: Promise<void> | undefined;
@@ -160,7 +158,7 @@ class Supervision implements EtcdSupervisor {
       this.#health = { state: 'starting', reason: 'etcd is restarting with new CAs' };
       await handOver(this.#options);
       await endEtcd(living, this.#options.clock);
-      // The last health of the old process must not count for the new one.
+      // Do not carry the old process's health over to the new one.
       if (this.#process === living) {
         this.#process = undefined;
         this.#health = { state: 'starting', reason: 'etcd is restarting with new CAs' };
@@ -350,7 +348,7 @@ class Supervision implements EtcdSupervisor {
     }
   }
 
-  /** Ends an etcd that can never serve. The next start then replaces its data. */
+  /** Stops an etcd that can never serve. The next start replaces its data. */
   async #endIfStillborn(): Promise<void> {
     const living = this.#process;
     if (living === undefined || this.#mustBeginAnew) return;
@@ -367,7 +365,7 @@ class Supervision implements EtcdSupervisor {
   async #probe(status: MemberStatusReader, signal: AbortSignal): Promise<void> {
     let next: EtcdHealth;
     try {
-      // An older answer says nothing about a process that is starting.
+      // Do not use a cached status while the process is starting.
       const maxAgeMs = this.#health.state === 'running' ? defaults.raftStatusAgeMs : 0;
       const { leaderId } = await status.read(signal, maxAgeMs);
       if (leaderId !== '0' && !this.#hasServed) {

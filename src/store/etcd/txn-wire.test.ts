@@ -17,7 +17,7 @@ const claim: Mutation = {
   deletes: ['x', 'y'],
 };
 
-it('writes a transaction as etcd reads it', () => {
+it('encodes a fenced transaction', () => {
   const question = { mutations: [claim, { compare: [], puts: [] }], alone: false, asks: true };
   const encoded = encodeTxn({ ...question, fence: { key: 'leader', revision: 300 } });
   const read = readAs('TxnRequest', encoded);
@@ -47,7 +47,7 @@ it('writes a transaction as etcd reads it', () => {
   });
 });
 
-it('writes one mutation alone, and the deletion of a range', () => {
+it('encodes a single mutation and a range deletion', () => {
   const alone = encodeTxn({ mutations: [claim], alone: true, fence: undefined, asks: false });
   expect(readAs('TxnRequest', alone)).toMatchObject({
     compare: [{ key: bytes('actual/a/0') }, { key: bytes('gone') }],
@@ -60,7 +60,7 @@ it('writes one mutation alone, and the deletion of a range', () => {
   });
 });
 
-it('reads the answer to a transaction as etcd writes it', () => {
+it('decodes a transaction response', () => {
   const found = {
     key: bytes('a'),
     value: bytes('“b”'),
@@ -90,7 +90,7 @@ it('reads the answer to a transaction as etcd writes it', () => {
   });
 });
 
-it('writes and reads a watch as etcd does', () => {
+it('encodes watch requests and decodes watch responses', () => {
   const create = encodeWatch({ what: 'create', from: '/skep/', to: '/skep0', fromRevision: 99_999 });
   expect(readAs('WatchRequest', create)).toMatchObject({
     create_request: { key: bytes('/skep/'), range_end: bytes('/skep0'), start_revision: '99999' },
@@ -125,6 +125,6 @@ it('writes and reads a watch as etcd does', () => {
   expect(decodeWatch(writeAs('WatchResponse', { fragment: true })).fragment).toBe(true);
 });
 
-it('refuses what is no message', () => {
+it('rejects bytes that are not a valid message', () => {
   expect(() => decodeTxn(bytes('what a proxy says'))).toThrow(/invalid wire type|out of range/);
 });

@@ -1,4 +1,4 @@
-/** Writes mutations as the bytes of an etcd transaction and reads the answer. */
+/** Encodes mutations as an etcd transaction and decodes the response. */
 import type { Comparison, Fence, Mutation, StoredRecord } from '../core/records.ts';
 import { etcd } from './definitions.ts';
 import { endOfNested, Reader, readNumber, Writer } from './message.ts';
@@ -15,7 +15,7 @@ export interface TxnQuestion {
   readonly mutations: readonly Mutation[];
   readonly alone: boolean;
   readonly fence: Fence | undefined;
-  /** A refused mutation answers with the records that are there instead. */
+  /** Whether a mutation that fails its comparison returns the current records. */
   readonly asks: boolean;
   /** Keys to delete without reading them, from `from` up to but not including `to`. */
   readonly gone?: { readonly from: string; readonly to: string };
@@ -25,9 +25,9 @@ export interface TxnAnswer {
   readonly succeeded: boolean;
   /** The revision of the outermost transaction. The inner ones have 0. */
   readonly revision: number;
-  /** One answer for each mutation, unless there was only one without an outer transaction. */
+  /** One result per mutation, unless a single mutation was sent without an outer transaction. */
   readonly inner: readonly TxnAnswer[];
-  /** The records that were there, in the order of the puts, if the question asked for them. */
+  /** The current records, in the order of the puts, if they were requested. */
   readonly found: readonly (StoredRecord | undefined)[];
 }
 
@@ -125,7 +125,7 @@ function readAnswer(reader: Reader, end: number, inner: TxnAnswer[], found: Foun
   }
 }
 
-/** The first record of an answer about one key. */
+/** Reads the record from a single-key range response. */
 function readFound(reader: Reader, end: number): StoredRecord | undefined {
   let record: StoredRecord | undefined;
   while (reader.pos < end) {

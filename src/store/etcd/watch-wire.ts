@@ -1,4 +1,4 @@
-/** Writes and reads the messages of a watch as bytes. */
+/** Encodes and decodes etcd watch messages. */
 import type { Change, StoredRecord } from '../core/records.ts';
 import { etcd } from './definitions.ts';
 import { endOfNested, Reader, readNumber, Writer } from './message.ts';
@@ -12,7 +12,7 @@ export type WatchQuestion =
 export interface WatchAnswer {
   readonly created: boolean;
   readonly canceled: boolean;
-  /** If not 0, etcd has deleted the changes up to this revision. */
+  /** If nonzero, etcd has compacted its history up to this revision. */
   readonly compactRevision: number;
   readonly cancelReason: string;
   /** More changes of the same revision follow. */
@@ -76,8 +76,8 @@ function readEvent(reader: Reader, end: number, into: Change[]): number {
 }
 
 /**
- * This is a class to save garbage collections. The records of a snapshot live long. With an object literal, V8 would
- * learn that, and put every later change into the old heap too.
+ * A class, to reduce GC work. Snapshot records are long-lived, so with an object literal V8 would also allocate every
+ * later change in the old generation.
  */
 class Read implements StoredRecord {
   readonly key: string;

@@ -1,4 +1,4 @@
-/** Passes a tar between a client and a cell: the export and the import of a volume. */
+/** Relays a tar archive between a client and a cell for volume exports and imports. */
 
 import { authorize, authorizeLimited, type Caller, may } from '../../../api/access.ts';
 import { packFrame } from '../../../api/cells/stream-frames.ts';
@@ -30,7 +30,7 @@ import {
   volumeOrNew,
 } from './restore-job.ts';
 
-/** The client gets the reason of a failure, so the result never throws. */
+/** Wraps `serve` so that errors are sent to the client instead of thrown. */
 export function serving(serve: (client: Socket, signal: AbortSignal) => Promise<void>) {
   return async (client: Socket): Promise<void> => {
     const gone = new AbortController();
@@ -48,14 +48,14 @@ export function serving(serve: (client: Socket, signal: AbortSignal) => Promise<
   };
 }
 
-/** Throws what can be refused before the WebSocket is open. The result serves it. */
+/** Validates the export before the WebSocket opens, and returns the socket handler. */
 export async function prepareExport(
   context: ApiContext,
   asked: unknown,
   caller: Caller,
   signal: AbortSignal,
 ) {
-  // A volume holds what a console would show.
+  // An export exposes the same data as a console session.
   authorize(caller, 'console');
   const query = validate(exportQuerySchema, asked, 'query');
   const call = { actor: caller.actor, requestId: caller.requestId, signal };
@@ -65,7 +65,7 @@ export async function prepareExport(
   const home = homeWithData(context.replica.state, found);
   refuseOutsideWriters(context.replica.state, found);
 
-  // No byte leaves before the event log says who asked.
+  // Record the requester in the event log before sending any data.
   const line = putEvent(context, call, {
     type: 'volume.exported',
     subject: volumeText(found),
@@ -81,7 +81,7 @@ export async function prepareExport(
   );
 }
 
-/** Throws what can be refused before the WebSocket is open. The result serves it. */
+/** Validates the import before the WebSocket opens, and returns the socket handler. */
 export async function prepareImport(
   context: ApiContext,
   asked: unknown,
@@ -130,10 +130,10 @@ export async function prepareImport(
   });
 }
 
-/** Resolves when the cell says that it has the whole archive. */
+/** Resolves when the cell confirms that it has received the whole archive. */
 async function upload({ clock }: ApiContext, client: Socket, cellId: CellId, cell: Socket): Promise<void> {
   void (async () => {
-    // When the cell has left, its last frame says why. The client is still read, or it could not close.
+    // If the cell disconnects, its last frame has the reason. Keep draining the client so that it can close.
     for await (const message of client.messages) await cell.send(message).catch(() => undefined);
   })().catch(() => undefined);
   const peer = `host ${cellId}`;

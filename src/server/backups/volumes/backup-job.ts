@@ -1,4 +1,4 @@
-/** The leader's part of a backup: it asks the home, notes the result, and has the repository tidied. */
+/** The leader's side of a backup: requests it from the volume's home cell, records the result and applies retention. */
 
 import { z } from 'zod';
 import { reportsDamage } from '../../../api/backups/damage.ts';
@@ -67,7 +67,7 @@ export const backupJob: JobKind<'backup'> = {
 
 function withRunFailure(volume: Volume, error: unknown): Volume {
   const { job, backup } = volume;
-  // What fails after the backup was made does not take it away.
+  // A failure after the backup was created does not invalidate it.
   if (job?.kind !== 'backup' || job.run === undefined || backup?.inRun?.id === job.run) return volume;
   return noting(volume, { inRun: { id: job.run, failure: clipReason(messageOf(error)) } });
 }
@@ -77,7 +77,10 @@ const noting = (volume: Volume, change: Partial<VolumeBackup>): Volume => ({
   backup: volume.backup && { ...volume.backup, ...change },
 });
 
-/** The LRP in which the commands run, and the sidecar if `runIn` names one. Throws when that is not clear. */
+/**
+ * Returns the LRP that runs the backup commands, and the sidecar if `runIn` names one. Throws if the LRP cannot be
+ * determined.
+ */
 export function commandsLrp(
   state: ClusterState,
   volume: Volume,
@@ -110,8 +113,8 @@ function runningInstances(state: ClusterState, volume: Volume) {
 }
 
 /**
- * Finds the writers of a volume, and the instance for the commands of its backup. It looks at what runs, because
- * during an update an instance may still have the old definition, and that one wrote the data.
+ * Finds a volume's writers and the instance that runs its backup commands. Uses running instances, because during an
+ * update the data may have been written by the old definition.
  */
 function whoRuns(state: ClusterState, volume: Volume, settings: BackupSettings) {
   const running = runningInstances(state, volume);
@@ -131,7 +134,7 @@ function whoRuns(state: ClusterState, volume: Volume, settings: BackupSettings) 
   return { writers, commands: { instanceGuid, sidecar, before, after }, note: '' };
 }
 
-/** Runs the work, and once more if the agent of the home restarts in the middle. */
+/** Runs `work`, retrying once if the home cell's agent restarts partway through. */
 async function overRestart<T>(
   { context, signal }: RunningJob<'backup'>,
   home: CellId,
@@ -157,9 +160,9 @@ interface Part {
   readonly volume: Volume;
   readonly settings: VolumeBackup;
   readonly ask: BackupPart;
-  /** How much of the repository to verify afterwards. Undefined: none. */
+  /** The percentage of the repository to verify afterwards, or undefined to skip verification. */
   readonly verifyPercent: number | undefined;
-  /** What the event adds. */
+  /** Text appended to the event message. */
   readonly note: string;
 }
 
@@ -183,7 +186,7 @@ async function partOf({ context, signal }: Job, volume: Volume, group: string | 
   if (isOfCluster && mayBeMissing) await ensureRepository(context, repository, signal);
   const { note, ...who } = whoRuns(context.replica.state, volume, settings);
 
-  // The rule of retention counts the backups of one name, so they keep theirs after a rename.
+  // Retention groups backups by name, so they keep the original name after a rename.
   const { domain, name } = volume.backedUpAs ?? volume;
   const mayCreate = mayBeMissing && !isOfCluster;
   return {
@@ -210,7 +213,7 @@ async function backUp(job: Job, home: CellId, parts: readonly Part[]): Promise<M
     parts.map(({ volume }) => volume),
   );
   const [first, second] = parts;
-  // An older cell knows only this ask.
+  // Older cells support only this request.
   if (first !== undefined && second === undefined)
     return [await askAboutBackups(job, home, { action: 'backUp', ...first.ask, pauseLimitMs }, madeSchema)];
   const ask = { action: 'backUpTogether', parts: parts.map((part) => part.ask), pauseLimitMs } as const;
@@ -294,7 +297,7 @@ async function run(job: Job): Promise<void> {
   await recordBackups(job, home, made, ends);
   if (job.job.run === undefined) await coverFirstBackups(job, made);
 
-  // A damaged repository is no failure of the other volumes in the group.
+  // A damaged repository does not fail the other volumes in the group.
   for (const part of made) ends.set(part.volume.id, await tidy(job, home, part, made));
   const endOf = ({ id }: Volume) => ends.get(id) as End;
   await job.save(
@@ -322,7 +325,7 @@ async function coverFirstBackups({ context, call }: Job, made: readonly Part[]):
   await changeClusterBackup(context, call, (backup) => (isDue(backup) ? { ...backup, run } : backup));
 }
 
-/** Stores each new backup as the last one of its volume. */
+/** Records each new backup as its volume's latest. */
 function recordBackups(
   job: Job,
   home: CellId,
@@ -338,7 +341,7 @@ function recordBackups(
       isNew: undefined,
       warnings: result.warnings?.length ? result.warnings.map(clipReason) : undefined,
       localTo: result.isLocal ? home : undefined,
-      // So a verification that fails is followed by one that reads everything.
+      // Cleared so that a failed verification is followed by a full one.
       ...(result.verifyPercent !== undefined && { verifiedAt: undefined }),
       ...(runId !== undefined && {
         forCluster: backupSchema.parse(result.backup),
@@ -381,7 +384,7 @@ async function applyRetention(
   return `; verified ${verifyPercent}% of the repository${kept}`;
 }
 
-/** Returns how the backup of one volume has ended. */
+/** Applies retention and returns the outcome of one volume's backup. */
 async function tidy(job: Job, home: CellId, made: Part & Made, all: readonly Part[]): Promise<End> {
   const { volume, backup, verifyPercent, dumpFailure, afterFailure, warnings = [] } = made;
   const failures = [dumpFailure && `it is partial because ${dumpFailure}`, afterFailure];

@@ -1,4 +1,4 @@
-/** When backups are due, and what people are told about them. */
+/** Tests backup scheduling and user-facing backup messages. */
 import { expect, test } from 'vitest';
 import { buildDesired, buildState } from '../../../../test/kit/builders.ts';
 import { buildVolume, mountOf, volumeCell, volumeTexts } from '../../../../test/kit/volumes/volume-play.ts';
@@ -53,7 +53,7 @@ test.each([
   ['every 24h', '03-03T00:00'],
   ['every 15m', '03-02T10:30'],
   ['30 2 * * 3-5', '03-04T02:30'],
-])('the schedule %s', (schedule, next) => {
+])('computes the next run of the schedule %s', (schedule, next) => {
   expect(nextRun({ schedule, timeZone: 'UTC' }, since)).toBe(at(next));
 });
 
@@ -66,11 +66,11 @@ test.each([
   '* * * * * *',
   '0 0 30 2 *',
   '2027-01-01T00:00:00',
-])('%j invalid schedule', (schedule) => {
+])('rejects the invalid schedule %j', (schedule) => {
   expect(() => nextRun({ schedule, timeZone: 'UTC' }, since)).toThrow('invalid schedule');
 });
 
-test('02:30 comes once on both days on which the clocks change', () => {
+test('a 02:30 schedule runs once on each daylight saving transition day', () => {
   const berlin = { schedule: 'daily 02:30', timeZone: 'Europe/Berlin' };
   for (const [eve, day, dayAfter] of [
     ['03-28', '03-29', '03-30'],
@@ -103,21 +103,21 @@ test.each<[string, Volume, string | undefined]>([
   ['a directory that a move left behind', volumeWith({ localTo: b }), 'a directory on host-b'],
   ['a server that the volume has moved to', volumeWith({ target: 'sftp:u@10.0.0.1:/b' }), 'the same host'],
   ['a server that the volume has left', volumeWith({ target: 's3:nas/b', localTo: b }), undefined],
-])('the warning about %s', (_, volume, text) => {
+])('targetWarning for %s', (_, volume, text) => {
   expect(targetWarning(volume, '10.0.0.1')).toEqual(text && expect.stringContaining(text));
 });
 
 const writer = (image: string, guid = 'db') => ({ guid, definition: 4, image });
 const backup = { id: 'aaaaaaaa', at: since, volume: 'data', bytes: 1, writers: [writer('postgres:17')] };
 
-test('the newest backup of the volume itself comes before that of another', () => {
+test("prefers the volume's own latest backup to another volume's", () => {
   const other = { ...backup, id: 'bbbbbbbb', volume: 'old/data' };
   expect(chosenBackup([other, backup], 'data', undefined)).toBe(backup);
   expect(chosenBackup([other, backup], 'new', undefined)).toBe(other);
   expect(() => chosenBackup([backup], 'data', 'cccccccc')).toThrow('backup "cccccccc" not found');
 });
 
-test('the question names the period, a home that may still write, and another image', () => {
+test('the restore prompt mentions the affected period, a host that may still be writing, and a different image', () => {
   const text = oldCopyText({ ...volumeWith({}), homeState: 'away' }, backup);
   expect(text).toMatch(
     /writes since 2026-03-02T10:20.* retained as a separate copy on host-a.* may still be writing/,
@@ -128,7 +128,7 @@ test('the question names the period, a home that may still write, and another im
   ]);
 });
 
-test('a restore explains crashes while its data counts: for a day, or as long as the image differs', () => {
+test('suspects a restore of causing crashes while its data is active, for a day or while the image differs', () => {
   const volume = volumeWith({}, { restored: { at: 0, epoch: 2, backup } });
   const isSuspect = (one: Volume, image: string, now: number) =>
     restoreBehindCrash(one, 'db', [writer(image)], now) !== undefined;
@@ -146,21 +146,21 @@ test.each([
   ['redis:7', 'redis-cli save'],
   ['mongo-express', undefined],
   ['nginx', undefined],
-])('the dump for %s', (image, command) => {
+])('proposes a dump command, if any, for %s', (image, command) => {
   expect(proposalFor(image, '/data')?.before).toEqual(command && expect.stringContaining(command));
 });
 
-test('Redis gets no dump for a volume that its image does not save into', () => {
+test('proposes no Redis dump for a volume that Redis does not save to', () => {
   expect(proposalFor('redis:7', '/conf')).toBeUndefined();
 });
 
-test('a viewer does not see the commands', () => {
+test('hides backup commands from viewers', () => {
   expect(JSON.stringify(withoutValues({ rows: [volumeWith({ before: 'dump -phunter2' })] }))).not.toContain(
     'hunter2',
   );
 });
 
-test('an operator without the role console has no way to the data', async () => {
+test('an operator without the console role cannot access volume data', async () => {
   const caller = {
     name: 'op',
     actor: 'op',
@@ -181,7 +181,7 @@ test('an operator without the role console has no way to the data', async () => 
     await expect(setVolumeBackup(context, { params, body }, call)).rejects.toMatchObject(refused);
 });
 
-test('new data goes to the volumes of its application, and never away from one that is mounted with it', () => {
+test("places new data with the application's other volumes, and keeps volumes that are mounted together on one host", () => {
   const [data, logs, fresh] = [
     buildVolume('data', b),
     buildVolume('logs', b),
@@ -196,7 +196,7 @@ test('new data goes to the volumes of its application, and never away from one t
   expect(() => refuseApart(stateWith(a), data, a)).not.toThrow();
 });
 
-test('an older cell restores no backup that may be of an adopted Docker volume', () => {
+test('rejects a restore on an older cell if the backup may be of an adopted Docker volume', () => {
   const [older, newer] = [volumeCell(a), volumeCell(b, { knows: wordsOf('cells') })];
   const plain = buildVolume('data', a);
   const adopted = { ...plain, adopted: { name: 'shop_data', cellId: a, set: plain.data } };

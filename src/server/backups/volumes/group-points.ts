@@ -61,7 +61,7 @@ async function backupMoments(
   const [own = []] = lists;
   const start = own.findIndex(({ point }) => point.id === from.id);
 
-  // Older releases did not tag groups, so only their manifests tell.
+  // Older releases did not tag groups, so only the manifests identify them.
   const needsManifests =
     context.replica.state.clusterBackup !== undefined && from.backup?.group === undefined;
   const opened = needsManifests ? await openTarget(context, call.signal) : undefined;

@@ -1,4 +1,4 @@
-/** Sets, begins, lists and restores the backups of a volume. volumes/backups has the jobs. */
+/** Handlers that configure, start, list and restore volume backups. The jobs are also in volumes/backups. */
 
 import { authorize } from '../../../api/access.ts';
 import { calendarToStore, nextRun } from '../../../api/schedules/calendar.ts';
@@ -72,7 +72,7 @@ function refuseSharedTarget(state: ClusterState, volume: Volume, target: string)
 
 type GivenKeys = Pick<HandlerInput<'setVolumeBackup'>['body'], keyof BackupKeys>;
 
-/** Chooses the keys for a target, has the home try them, and encrypts them for the store. */
+/** Chooses the credentials for a target, tests them from the home cell and encrypts them for the store. */
 async function tryRepository(
   context: ApiContext,
   volume: Volume,
@@ -81,7 +81,7 @@ async function tryRepository(
   call: Call,
 ) {
   const { home } = volume;
-  // No key of the cluster's target goes to another one.
+  // Never send the cluster target's credentials to another target.
   const previous = volume.backup?.ofCluster === undefined ? volume.backup : undefined;
   const isSame = previous !== undefined && targetKey(previous.target) === targetKey(target);
   const stored = previous && (await readStoredKeys(context, volume, given, call));
@@ -121,7 +121,10 @@ async function tryRepository(
   return { sealed, drawn, warnings, facts };
 }
 
-/** Reads the stored keys. A failure is fine if a password is given: that mends keys that cannot be decrypted. */
+/**
+ * Reads the stored credentials. Ignores errors if a password is given, so that users can replace credentials that
+ * cannot be decrypted.
+ */
 async function readStoredKeys(
   context: ApiContext,
   volume: Volume,
@@ -137,8 +140,8 @@ async function readStoredKeys(
 }
 
 /**
- * Completes the given keys from the stored ones, and draws a password if there is none. A new target keeps the password,
- * but the login of one server never goes to another.
+ * Fills in missing credentials from the stored ones, generating a password if needed. A new target keeps the password,
+ * but never receives another server's login.
  */
 function chooseKeys(
   { rng }: ApiContext,
@@ -155,7 +158,7 @@ function chooseKeys(
   };
 }
 
-/** Throws the error of a listing. If the target holds a repository already, it says how to give the password. */
+/** Rethrows a listing error, adding a hint about the password if the target already contains a repository. */
 function askForPassword(volume: Volume, error: unknown): never {
   if (!(error instanceof SkepError) || error.code !== 'ResourceExists') throw error;
   const hint = `the target already contains a repository. Provide its password: skep volume backup-config ${volumeText(volume)} --to TARGET --password-stdin`;
@@ -182,22 +185,19 @@ function commandNeeds(current: Commands, given: Commands): Need[] {
   return isChanged ? [{ kind: 'rights', name: 'jobs-inside' }] : [];
 }
 
-/** Validates them again, because escaping can exceed the length limit. */
+/** Revalidates the exclusions, because escaping can push them over the length limit. */
 function withEscapedExclusions(body: HandlerInput<'setVolumeBackup'>['body']): typeof body {
   if (body.exclude === undefined) return body;
   const escaped = { exclude: body.exclude.map(escapeExclusion) };
   return { ...body, ...validate(backupSettingsSchema.pick({ exclude: true }), escaped, 'body') };
 }
 
-/**
- * Sets the target, the schedule and the commands of the backups of a volume. New keys are tried before they are
- * stored.
- */
+/** Sets a volume's backup target, schedule and commands. New credentials are tested before they are stored. */
 export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { params, body }, call) => {
   const { password, s3, ssh, ...given } = withEscapedExclusions(body);
   const hasKeys = [given.target, password, s3, ssh].some((value) => value !== undefined);
   const application = call.caller?.application;
-  // Whoever chooses these can read the volume. A user for one application needs a grant instead.
+  // These settings allow reading the volume. An application user needs a grant instead of the role.
   if (call.caller && application === undefined && (hasKeys || given.before || given.after || given.runIn))
     authorize(call.caller, 'console');
 
@@ -223,7 +223,7 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
   const since = context.clock.now();
   const merged = (stored: Volume): VolumeBackup => {
     const old = stored.backup ?? stored.suspendedBackup;
-    // A target of its own gets the default schedule and retention, unless the user has set them.
+    // A volume that switches to its own target gets the default schedule and retention, unless the user has set them.
     const { schedule, keep } = backupDefaults;
     const usual =
       old?.ofCluster !== undefined && hasKeys ? { schedule, keep, ...customSettings(stored) } : {};
@@ -321,7 +321,7 @@ const removeVolumeBackup: Handler<'removeVolumeBackup'> = async (context, { para
     const message = clipReason(`backups disabled${forgotten}`);
     const line = putEvent(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
 
-    // Otherwise the next backup of the cluster would take it.
+    // Otherwise the next cluster backup would include the volume.
     const off = state.clusterBackup && { noBackup: true };
     const puts = [put(key, { ...withoutBackups(volume), ...off }), line];
     return { puts, deletes: [backupKeysKey('backup', volume)], result: undefined };

@@ -16,7 +16,7 @@ import { backupPoints } from './points.ts';
 import { listing, refuseWrongKeys, settingsOf, storedRepository, writersOf } from './repository.ts';
 import { receivingCell, volumeOrNew } from './restore-job.ts';
 
-/** Has a cell list the volume's own repository, or the one that the request names. */
+/** Uses a cell to list the volume's own repository, or the one in the request. */
 export async function backupsFor(
   context: ApiContext,
   { params, body }: HandlerInput<'listVolumeBackups'>,
@@ -27,7 +27,8 @@ export async function backupsFor(
   const volume = from === undefined ? existingVolume(state, params) : volumeOrNew(context, params);
   if (from === undefined) settingsOf(volume);
   else refuseWrongKeys(from);
-  // Whoever has the password of a repository can read it anyway. But the cell dials for the caller, or opens its directories.
+  // Anyone with the password can already read the repository, but here the cell opens connections or local directories
+  // on the caller's behalf.
   if (from !== undefined && call.caller) authorize(call.caller, 'console');
 
   const cell = receivingCell(state, volume, body.cell);

@@ -1,6 +1,6 @@
 /**
- * What the backup of a volume asks of the cluster's target. A restored cluster writes to the same repositories, also to
- * those of volumes with a target of their own. So the owner of the cluster's target decides for all of them.
+ * Ownership checks for volume backups. A restored cluster writes to the same repositories, including those of volumes
+ * with their own target, so ownership of the cluster's target applies to all of them.
  */
 
 import { messageOf } from '../../../base/core/errors.ts';
@@ -15,8 +15,8 @@ import { reapplySettings } from './saved-settings.ts';
 type Job = Pick<RunningJob, 'context' | 'call' | 'signal' | 'volumes'>;
 
 /**
- * Uses the cluster's target after a check that this cluster owns it. Undefined: the target does not answer, and no
- * volume of the job needs it.
+ * Checks that this cluster owns its backup target, then calls `use`. Returns undefined if the target is unreachable and
+ * none of the job's volumes needs it.
  */
 async function whileOwner<T>(
   { context, call, signal, volumes }: Job,
@@ -53,8 +53,8 @@ export async function syncWithTarget(job: Job): Promise<void> {
 }
 
 /**
- * The volume's backups that retention must keep: those in a cluster backup (or the next one), and those that a restore
- * skipped. Undefined: that is not known.
+ * Returns the backups that retention must keep: those in an existing or upcoming cluster backup, and those that a
+ * restore skipped. Returns undefined if unknown.
  */
 export async function sparedBackups(job: Job, volume: Volume): Promise<string[] | undefined> {
   const { context, call, signal } = job;
@@ -63,7 +63,7 @@ export async function sparedBackups(job: Job, volume: Volume): Promise<string[] 
     context.clock.now() < (volume.skippedUntil ?? Infinity) ? (volume.skippedBackups ?? []) : [];
   if (state.clusterBackup === undefined) return volume.backup?.ofCluster === undefined ? skipped : undefined;
 
-  // A run whose backup of it has failed names the one that was the last before this job.
+  // If this volume's backup fails in a cluster run, the run references the latest backup from before this job.
   const next = volumeOf(state, volume)?.backup?.forCluster ?? volume.backup?.last;
   return await whileOwner({ context, call, signal, volumes: [volume] }, async (target, snapshots) => {
     const entries = (await allManifests(context, target, snapshots, signal)).flatMap(

@@ -26,9 +26,9 @@ import { listing, refuseDriver, storedRepository } from './repository.ts';
 export interface FoundPoint {
   readonly point: RestorePoint;
   readonly source: FileSource;
-  /** The volume that it was taken from. */
+  /** The source volume. */
   readonly volumeId: string;
-  /** For a copy. A backup has its own. */
+  /** Set for copies only. A backup stores its own hostnames. */
   readonly hostnames?: Volume['hostnames'];
 }
 
@@ -73,7 +73,7 @@ async function* originsOf(
   }
 }
 
-/** Any host can read a remote repository, so one that is down is no obstacle. */
+/** Any host can read a remote repository, so fall back to another if the preferred host is down. */
 export function readerFor({ cells }: ClusterState, preferred: string | undefined): CellId {
   const all = [...cells.values()].flatMap(({ value }) => (value.rootless === undefined ? value : []));
   const current = all.filter((cell) => cellKnows(cell, capabilities.volumeFiles));

@@ -29,7 +29,7 @@ export async function relayCopy(
       source: { volumeId: copy.volumeId, setId: copy.id },
     });
 
-    // If the receiver has left, its last frame says why.
+    // If the receiver disconnects, its last frame has the reason.
     const send = (frame: Uint8Array) => receiver.socket.send(frame).catch(() => undefined);
     const pump = async (): Promise<void> => {
       for await (const chunk of sender.data) await send(packFrame('stdin', chunk));

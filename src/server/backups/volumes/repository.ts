@@ -1,4 +1,4 @@
-/** How a server reaches the repository of a volume: with the keys from the vault, and through a cell. */
+/** Accesses a volume's repository through a cell, using credentials from the vault. */
 
 import { json } from 'node:stream/consumers';
 import type { z } from 'zod';
@@ -31,7 +31,10 @@ import type { ApiContext, Call } from '../../context.ts';
 import { openSealed } from '../../records/sealed.ts';
 import { repositoryIn, storedTarget } from '../target.ts';
 
-/** `backup`: the repository of the volume. `restore`: another one, for the time of a restore from it. */
+/**
+ * `backup` selects the volume's own repository. `restore` selects another one, stored for the duration of a restore
+ * from it.
+ */
 export async function storedRepository(
   context: ApiContext,
   kind: 'backup' | 'restore',
@@ -72,7 +75,7 @@ export interface Asker {
   progress?(text: string): void;
 }
 
-/** It waits as long as the cell says that it works. The cell has the deadlines of the work itself. */
+/** Waits for as long as the cell reports progress. The cell enforces the operation's deadlines. */
 export async function askAboutBackups<T>(
   asker: Asker,
   cellId: CellId,
@@ -125,8 +128,8 @@ export function refuseWrongKeys({
 }
 
 /**
- * The containers that may write to the volume. A sidecar is called `LRP:SIDECAR`.
- * @param running these count in place of the definitions that their LRPs should run
+ * The containers that may write to the volume. A sidecar is named `LRP:SIDECAR`.
+ * @param running running definitions, which take precedence over the desired ones
  */
 export function writersOf(
   state: ClusterState,

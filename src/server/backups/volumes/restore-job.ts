@@ -1,4 +1,7 @@
-/** Restores and imports. Both fill a new set while the service runs. Then they stop it, and switch to that set. */
+/**
+ * Restore and import jobs. Both fill a new data set while the service runs, then stop the service and switch to that
+ * set.
+ */
 
 import { z } from 'zod';
 import { atText } from '../../../api/moments.ts';
@@ -35,13 +38,16 @@ import { askAboutBackups, refuseDriver, storedRepository } from './repository.ts
 type Kind = 'restore' | 'import';
 type Running = RunningJob<'restore'> | RunningJob<'import'>;
 
-/** `lacks`: directories that have joined the old data. `owners`: why they may be wrong. An older cell does not say. */
+/**
+ * `lacks`: `VOLUME` directories that were merged into the old data but are missing from the new. `owners`: why file
+ * ownership may be wrong. Older cells omit these.
+ */
 const completedSchema = z.object({
   lacks: z.array(z.string()).optional(),
   owners: z.string().max(300).optional(),
 });
 
-/** The record of the volume, or the one that it gets when the job begins. */
+/** Returns the volume's record, or the record that will be created when the job starts. */
 export function volumeOrNew({ replica, clock, rng }: ApiContext, id: VolumeId): Volume {
   refuseOlderHosts(replica.state, capabilities.volumes);
   const volume = volumeOf(replica.state, id) ?? newVolume(id, clock.now(), () => randomName(rng));
@@ -49,7 +55,10 @@ export function volumeOrNew({ replica, clock, rng }: ApiContext, id: VolumeId): 
   return volume;
 }
 
-/** Chooses the cell for new data: the wanted one, the home, or else the best one. Throws when it cannot take it. */
+/**
+ * Chooses the cell for new data: the requested cell, else the home, else the best candidate. Throws if that cell cannot
+ * store the data.
+ */
 export function receivingCell(state: ClusterState, volume: Volume, wanted: CellId | undefined): CellId {
   const named = wanted ?? volume.home;
   if (named === undefined) {
@@ -73,8 +82,8 @@ export function receivingCell(state: ClusterState, volume: Volume, wanted: CellI
 }
 
 /**
- * Throws when the volume would leave another one with which it is mounted, because their user could run nowhere. Those
- * on a home that is away are restored one after the other.
+ * Throws if the volume would be separated from one it is mounted with, because their service could then run nowhere.
+ * Volumes whose home is down are exempt, so they can be restored one by one.
  */
 export function refuseApart(state: ClusterState, volume: Volume, to: CellId): void {
   if (to === volume.home) return;
@@ -89,7 +98,7 @@ export function refuseApart(state: ClusterState, volume: Volume, to: CellId): vo
   }
 }
 
-/** Throws when a limit leaves no room for a restore or an import. */
+/** Throws if a restore or import would exceed a limit. */
 export function refuseLimits(state: ClusterState, volume: Volume): void {
   refusePastLimit('volume', state.volumes.all.size, volumeOf(state, volume) === undefined ? 1 : 0);
   refuseMoreOldCopies(volume);
@@ -101,12 +110,12 @@ export function refuseUnlessNew(volume: Volume): void {
 }
 
 export interface NewData {
-  /** The volume as the operator was asked about it. */
+  /** The volume as it was when the operator confirmed the operation. */
   readonly seen: Volume;
   readonly job: JobOf<Kind>;
 }
 
-/** Gives the volumes their restore or import job, and creates the records that are missing. */
+/** Assigns the restore or import job to the volumes, creating any missing records. */
 export async function beginNewData(
   context: ApiContext,
   call: Call,
@@ -123,7 +132,7 @@ export async function beginNewData(
       );
     if (job.kind === 'import' && job.ifNew === true) refuseUnlessNew(volume);
 
-    // Nothing may begin on an empty directory while the real data is on its way.
+    // Hold a new volume, so that nothing starts on an empty directory before the data arrives.
     const hold = volume.isNew === true ? { hold: { text: holdText(job), since: job.since } } : {};
     const next = { ...withJob(volume, job), ...hold };
     const message = clipReason(`requested ${sourceText(job)} on ${job.to}`);
@@ -168,7 +177,7 @@ export const setOf = ({ id: volumeId, domain, name, epoch }: Volume, id: string)
 
 export const importJob: JobKind<'import'> = { atOnce: 64, run };
 
-// sshd drops logins when more than ten wait.
+// sshd drops connections when more than ten logins are pending.
 export const restoreJob: JobKind<'restore'> = { atOnce: 8, run };
 
 async function run(running: Running): Promise<void> {
@@ -190,7 +199,7 @@ export async function fetchVolumes(running: Running): Promise<void> {
   }
 }
 
-/** Each try fills its own set, so the cell of a deposed leader cannot write into the active copy. */
+/** Each attempt fills its own set, so a cell still working for a former leader cannot write to the active copy. */
 async function fetchData(running: Running, volume: Volume): Promise<void> {
   const job = jobOf(volume);
   const set = setOf(volume, randomName(running.context.rng));
@@ -242,7 +251,9 @@ function refuseMissing(job: JobOf<Kind>, lacks: readonly string[] = []): void {
   );
 }
 
-/** Deletes the keys of a foreign repository. A server that no longer leads leaves them for the next one. */
+/**
+ * Deletes the credentials of a foreign repository. A server that has lost leadership leaves them for the next leader.
+ */
 async function forgetKeys({ context, call, volumes }: Running): Promise<void> {
   const deletes = volumes.flatMap((volume) =>
     volume.job?.kind === 'restore' && volume.job.isForeign ? backupKeysKey('restore', volume) : [],
@@ -257,7 +268,7 @@ async function forgetKeys({ context, call, volumes }: Running): Promise<void> {
 /** Stops the users of the volumes once, and has the hosts complete the new sets. Returns the change that activates them. */
 export async function prepareSwitch(running: Running, beforeStop?: () => Promise<void>) {
   const { context, job: shared } = running;
-  // Only the records of instances know these, so they are read before the instances stop.
+  // Only instance records list these directories, so read them before the instances stop.
   const joined = running.volumes.map((volume) => joinedDirectories(context.replica.state, volume));
   await beforeStop?.();
   await takeLease(running, { text: holdText(shared) });
@@ -289,7 +300,7 @@ function switchToRestored(volume: Volume, job: JobOf<Kind>, set: string, at: num
   const backup = job.kind === 'restore' ? job.backup : undefined;
   const hadData = volume.isNew !== true;
 
-  // Nobody knows how old an archive is.
+  // The age of an archive is unknown.
   const source = job.kind === 'import' ? job.copy : backup;
   const madeAt = source?.at ?? (hadData ? 0 : at);
   const restored = { at, epoch: volume.epoch + 1, backup, aside: hadData ? volume.data : undefined };

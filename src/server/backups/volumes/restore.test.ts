@@ -29,7 +29,7 @@ async function restore(world: BackupWorld, input: RouteInput<'restoreVolume'>): 
   await world.clock.advance(10_000);
 }
 
-test('volumes that are mounted together are backed up and restored together, and one alone warns', async () => {
+test('backs up and restores co-mounted volumes together, and warns when restoring only one', async () => {
   const world = await backedUp();
   await backUpVolume(world);
   const { warnings } = await world.call('planVolumeRestore', { params: data, body: {} });
@@ -86,7 +86,7 @@ test('a copy and a deleted volume keep the hostname that their data was written 
   expect(['rescue', 'queue'].map((name) => world.volume(name)?.hostnames)).toEqual([hostnames, hostnames]);
 });
 
-test('only an admin gets a deleted volume back, with its dump command', async () => {
+test('only an admin can restore a deleted volume, which keeps its dump command', async () => {
   const world = await backedUp();
   await world.call('setVolumeBackup', { params: queue, body: { before: 'dump' } });
   await world.call('removeVolume', { params: queue, query: {} });
@@ -108,7 +108,7 @@ test('another host reads the backups of a volume whose host is down', async () =
   expect((await world.call('listVolumeFiles', { params: queue, body: {} }, operator)).point.cellId).toBe('a');
 });
 
-test('only an admin imports a host directory', async () => {
+test('only an admin can import a host directory', async () => {
   const { context } = await backedUp();
   const prepare = (caller: Caller, hostPath?: string) =>
     prepareImport(

@@ -64,7 +64,7 @@ async function findSource(context: ApiContext, input: Input, call: Call): Promis
   return await findPoint(context, params, { point, at, cell: reader }, call);
 }
 
-/** A new volume inherits no settings. What a failed attempt left behind does not block the name. */
+/** A new volume inherits no settings. A record left by a failed attempt does not block the name. */
 function newDestination(context: ApiContext, id: VolumeId): Volume {
   const { state } = context.replica;
   const taken = volumeOf(state, id);

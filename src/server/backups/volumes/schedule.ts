@@ -1,4 +1,4 @@
-/** When the next backup of a volume is due. */
+/** Computes when a volume's next backup is due. */
 
 import { nextRun } from '../../../api/schedules/calendar.ts';
 import { capabilities, cellKnows } from '../../../model/capabilities.ts';
@@ -10,10 +10,10 @@ import { backupPartners } from '../core/partners.ts';
 
 const retryMs = 3_600_000;
 
-/** The loop asks at every change of any volume, and a time zone takes a millisecond. */
+/** Cached because the loop checks on every volume change, and a time zone calculation takes a millisecond. */
 const known = new WeakMap<Volume, { readonly from: number; readonly at: number | undefined }>();
 
-/** A time that was missed is made up for once. A backup that failed is tried again after an hour. */
+/** Missed runs result in one catch-up backup. A failed backup is retried after an hour. */
 export function backupDueAt(volume: Volume, now: number): number | undefined {
   const { backup, ended } = volume;
   if (backup === undefined || volume.isNew === true) return undefined;
@@ -38,7 +38,7 @@ function wasInterruptedByFailover({ ended, sets }: Volume, now: number): boolean
   );
 }
 
-/** The volume, and those with backups that are mounted together with it. They share one pause. */
+/** Returns the volume and any co-mounted volumes that have backups enabled. They share one pause. */
 export function backupGroup(state: ClusterState, volume: Volume): Volume[] {
   const home = volume.home && state.cells.get(volume.home)?.value;
   if (!cellKnows(home, capabilities.clusterBackups)) return [volume];

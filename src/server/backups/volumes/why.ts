@@ -1,4 +1,4 @@
-/** Adds to the answer of `why` that an instance crashes since its volume was restored. */
+/** Adds a note to the `why` response if an instance has been crashing since its volume was restored. */
 
 import type { Why } from '../../../api/status/why-shapes.ts';
 import { restoreBehindCrash } from '../../../api/volumes/backup-text.ts';
@@ -9,7 +9,7 @@ import type { ClusterState } from '../../../store/core/state.ts';
 import { volumeOf } from '../../../store/core/volumes.ts';
 import { writersOf } from './repository.ts';
 
-/** An instance that has run for so long has got over its crashes. */
+/** An instance that has been running this long is considered recovered. */
 const steadyMs = 60_000;
 
 export function withRestores(

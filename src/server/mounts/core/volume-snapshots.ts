@@ -1,20 +1,20 @@
-/** When a volume gets a snapshot: before another definition of an LRP writes to it for the first time. */
+/** Decides when to snapshot a volume: before a different definition of an LRP first writes to it. */
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { Rollout } from '../../../model/rollout.ts';
 import type { DataSet, Volume } from '../../../model/volume.ts';
 
-/** More are deleted, the oldest first. A snapshot holds all blocks that were overwritten since. */
+/** Older snapshots are deleted, because each one retains all blocks overwritten since it was taken. */
 export const snapshotsKept = 3;
 
 type Writer = NonNullable<Volume['writers']>[number];
 
-/** An instance, or the command before an update, that is about to write. */
+/** An instance or pre-update command that is about to write. */
 export interface Writing {
   readonly lrp: string;
   readonly lrpEpoch: string;
   readonly definition: number;
   readonly isTask: boolean;
-  /** `noSnapshotFor` of the LRP: the definition whose update was told to keep no snapshot. */
+  /** The LRP's `noSnapshotFor`: the definition whose update opted out of a snapshot. */
   readonly noSnapshotFor: number | undefined;
   /** The update in progress. */
   readonly rollout: Pick<Rollout, 'id' | 'change'> | undefined;
@@ -31,13 +31,13 @@ export const writerOf = (
   of: Pick<Writer, 'lrp' | 'lrpEpoch'>,
 ): Writer | undefined => writers.find(({ lrp, lrpEpoch }) => lrp === of.lrp && lrpEpoch === of.lrpEpoch);
 
-/** Whether it is an old instance that restarts in the middle of an update. That changes nothing. */
+/** Whether this is an old instance restarting during an update, which is not a change of writer. */
 const lagsBehind = ({ rollout, definition }: Writing): boolean =>
   rollout?.change !== undefined && rollout.change.back === undefined && definition !== rollout.change.to;
 
 /**
- * Decides whether a snapshot is due before this write, and returns what it would be for. One update gets one, unless
- * the user has waived it. Its rollback gets none.
+ * Returns the change that requires a snapshot before this write, if any. Each update gets one snapshot unless the user
+ * opts out. Rollbacks get none.
  */
 export function snapshotDue(volume: Volume, writing: Writing): DataSet['before'] {
   const last = writerOf(volume, writing);
@@ -53,16 +53,15 @@ export function snapshotDue(volume: Volume, writing: Writing): DataSet['before']
 }
 
 /**
- * Notes who writes now. Returns the same object when that is known.
- *
- * @param exists whether an LRP is still there. The others are forgotten
+ * Records the current writer. Returns the same object if it is already recorded.
+ * @param exists whether a writer's LRP still exists. Other writers are dropped
  */
 export function withWriter(volume: Volume, writing: Writing, exists: (writer: Writer) => boolean): Volume {
   const last = writerOf(volume, writing);
   const { lrp, lrpEpoch, isTask, rollout } = writing;
   if (last === undefined ? isTask : lagsBehind(writing)) return volume;
 
-  // After the command the old instances keep running, so the data is still theirs.
+  // The old instances keep running after the pre-update command, so the data still belongs to their definition.
   const definition = isTask && last !== undefined ? last.definition : writing.definition;
   const isOfUpdate = rollout?.change?.to === writing.definition;
   const update = isOfUpdate ? rollout.id : last?.update;
@@ -72,10 +71,10 @@ export function withWriter(volume: Volume, writing: Writing, exists: (writer: Wr
   return { ...volume, writers: [...others, { lrp, lrpEpoch, definition, update }] };
 }
 
-/** The volume with one more snapshot, and the snapshots that it gives up for that. */
+/** Adds a snapshot to the volume, and returns the snapshots that retention drops as a result. */
 export function withSnapshot(volume: Volume, snapshot: DataSet): { volume: Volume; dropped: DataSet[] } {
   const sets = [...volume.sets, snapshot];
-  // Such a job may be about to make the oldest one count.
+  // These jobs may be about to activate the oldest snapshot.
   const isChoosing = volume.job?.kind === 'switch' || volume.job?.kind === 'undo';
   const dropped = isChoosing ? [] : sets.filter(({ kind }) => kind === 'snapshot').slice(0, -snapshotsKept);
   return { volume: { ...volume, sets: sets.filter((set) => !dropped.includes(set)) }, dropped };
