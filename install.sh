@@ -1,7 +1,6 @@
 #!/bin/sh
-# Sets up Skep on this machine: what it needs, the program, the agent. See docs/reference/installer.md. From a checkout it
-# builds the program; a release file (npm run release) is this script and the program in one.
-# POSIX sh. Every step checks first and changes only what differs, so that a second run finds nothing to do.
+# Installs Skep's dependencies, program and agent. See docs/reference/installer.md. In a checkout it builds the program;
+# a release file (npm run release) combines this script with the program. It is POSIX sh, and every step is idempotent.
 # shellcheck disable=SC2034 # what is set here is for the parts in packaging/install
 set -eu
 
@@ -16,7 +15,7 @@ PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
 export PATH
 umask 022
 
-# The public key whose signature a release file must bear: base64 of its DER. scripts/install-script.ts fills it in.
+# The public key that must have signed a release file, as base64 DER. scripts/install-script.ts fills it in.
 PINNED_KEY=''
 
 usage() {
@@ -244,7 +243,7 @@ check_usage() {
   fi
 }
 
-# The agent checks the values again, and more exactly.
+# The agent validates the values again, more strictly.
 check_mesh_usage() {
   if [ "$ROLE" = cli ] && [ -n "$MESH" ]; then misuse "--mesh cannot be used with the cli role, which has no agent"; fi
   if [ -n "$MESH" ] && [ -n "$ADDRESS" ]; then misuse "with --mesh, the cluster assigns the address: use --endpoint instead of --advertise-addr"; fi
@@ -284,8 +283,8 @@ misuse() {
   exit 2
 }
 
-# Where everything is. Tests can run beside a real installation: SKEP_INSTALL_ROOT puts a folder before every path,
-# SKEP_INSTALL_PORT_BASE moves the ports, and SKEP_INSTALL_INIT=none ignores systemd, as another root does.
+# Sets all paths. Tests can run alongside a real installation: SKEP_INSTALL_ROOT prefixes every path,
+# SKEP_INSTALL_PORT_BASE moves the ports, and SKEP_INSTALL_INIT=none ignores systemd, as a custom root also does.
 places() {
   ROOT=${SKEP_INSTALL_ROOT:-}
   PORT_BASE=${SKEP_INSTALL_PORT_BASE:-7400}

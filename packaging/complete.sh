@@ -1,6 +1,6 @@
 #!/bin/sh
-# Completes an upgrade from a release whose install.sh did not know all parts of this one. skep.service starts this when
-# a part is missing. Status 3: that install.sh is still at work.
+# Completes an upgrade by an older install.sh, which does not install every part of this release. skep.service runs this
+# when a part is missing. Exit status 3 from the installer means that the older one is still running.
 tries=200
 while [ "$tries" -gt 0 ]; do
   status=0

@@ -1,8 +1,7 @@
 #!/bin/sh
-# dns-steer.sh FOLDER FROM TO: leads the questions for name server FROM (1 or 2) to the name server TO. Used before a
-# server stops, and after its start with FROM as TO. Without this a lookup now and then takes 5 s, although there is a
-# second server. FOLDER is the folder "network" in the data folder of the agent.
-# The server of a view has its port as its name, and no twin.
+# dns-steer.sh FOLDER FROM TO: redirects queries from DNS server FROM (1 or 2) to server TO. Run it before a server
+# stops, and with TO equal to FROM after it starts. Otherwise, some lookups take 5 s despite the second server. FOLDER
+# is "network" in the agent's data directory. A view's server is named after its port, and has no second server.
 case $2 in 1 | 2) ;; *) exit 0 ;; esac
 read -r _ one two <"$1/range" || exit
 from=$one
@@ -10,10 +9,10 @@ to=$one
 if [ "$2" = 2 ]; then from=$two; fi
 if [ "$3" = 2 ]; then to=$two; fi
 
-# Without rules there are no questions to lead.
+# Without rules, there is nothing to redirect.
 nft list tables ip | grep -q ' skep$' || exit 0
 
-# Questions only go to a server that listens. One that has just started needs a moment.
+# Wait until the target server is listening, since it may have just started.
 tries=20
 until ss -Hlun "src = $to and sport = :7453" | grep -q .; do
   tries=$((tries - 1))

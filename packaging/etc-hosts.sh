@@ -1,6 +1,6 @@
 #!/bin/sh
-# etc-hosts.sh FILE [FOLDER]: puts the names of services from FOLDER at the end of FILE, which is /etc/hosts. Without
-# FOLDER it takes them away. Each line of ours has a mark, and all other lines stay as they are.
+# etc-hosts.sh FILE [FOLDER]: appends the service names in FOLDER to FILE, normally /etc/hosts. Without FOLDER, it
+# removes them. Skep marks its own lines, and leaves all others unchanged.
 set -eu
 # shellcheck source=/dev/null # checked by itself
 . "$(dirname "$0")/install/disk.sh"

@@ -7,8 +7,8 @@
 #   firewall.sh dismiss RULE...   ends admitted rules now
 #   firewall.sh remove            removes all rules of Skep, also from a firewall that is off
 #
-# Skep's rules have the comment "skep" in ufw, and the priority 7400 in firewalld. It changes no other rule. They come
-# after those of the user, so a rule that denies something still counts.
+# Skep's rules have the comment "skep" in ufw, and priority 7400 in firewalld. No other rule is changed. They come after
+# the user's rules, so a deny rule still applies.
 # shellcheck disable=SC2046,SC2086 # lists of rules, which have no blanks
 set -euf
 export LC_ALL=C
@@ -39,7 +39,7 @@ ufw_text() {
   }'
 }
 
-# ufw would replace a rule of the user that differs only in its action or comment. So such a rule counts as there.
+# ufw would replace a user's rule that differs only in its action or comment, so treat such a rule as present.
 ufw_change() {
   added=$(ufw show added) || fail 'could not list ufw rules'
   ours=$(printf '%s\n' "$added" | sed -n "s/^ufw allow \\(.*\\) comment 'skep'\$/\\1/p")
@@ -102,7 +102,7 @@ END
   done
 }
 
-# firewalld_change COMMAND...: its running or its saved rules. A reload would drop what the user has not saved.
+# firewalld_change COMMAND...: changes the runtime or permanent rules. A reload would drop the user's unsaved rules.
 firewalld_change() {
   listed=$("$@" --list-all-zones) || fail 'could not list firewalld rules'
   zones=${zones:-$listed}
@@ -123,7 +123,7 @@ firewalld_change() {
 change_all() {
   if have ufw && { [ "$verb" = remove ] || ufw status | grep -q '^Status: active'; }; then ufw_change; fi
   zones=
-  # Only a firewalld that runs answers this.
+  # This succeeds only if firewalld is running.
   if have firewall-cmd && default_zone=$(firewall-cmd --get-default-zone 2>/dev/null); then
     firewalld_change firewall-cmd
     firewalld_change firewall-cmd --permanent
@@ -132,7 +132,7 @@ change_all() {
   fi
 }
 
-# admitted_but RULE...: forgets these, and those whose time is over.
+# admitted_but RULE...: drops these rules and any expired ones from the admitted list.
 admitted_but() {
   awk -v now="$(date +%s)" -v but=" $* " '$1 > now && !index(but, " " $2 " ")' "$state/admitted" >"$state/admitted.new"
   mv "$state/admitted.new" "$state/admitted"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # shellcheck disable=SC2317 # the rules of iptables are called through a variable
-# The WireGuard interface of the mesh. The agent runs this, and skep-mesh.service when the host starts. It can be repeated
-# at any time, and never makes an interface anew that is there: that would end its sessions.
+# Sets up the mesh's WireGuard interface. It is run by the agent, and by skep-mesh.service at boot. It is idempotent,
+# and never recreates an existing interface, which would drop its sessions.
 #
 #   mesh.sh FOLDER up          sets up what is missing. FOLDER is `mesh` in the agent's data folder
 #   mesh.sh FOLDER configure   waits for the interface of wireguard-go, and sets it up
@@ -22,11 +22,11 @@ fail() {
 
 has_link() { ip link show dev $dev >/dev/null 2>&1; }
 
-# Without the interface, the default route would take packets for the mesh into the world.
+# Without the interface, mesh traffic would leak through the default route.
 no_way_out() { ip route "$1" unreachable "$range" metric 7403; }
 
-# A host that refuses what comes in must still take Skep's own ports from the tunnel. And Docker drops
-# all that is forwarded, also what this host relays.
+# A host that blocks incoming traffic must still accept Skep's ports from the tunnel. Docker also drops forwarded
+# traffic, including what this host relays.
 relayed() { iptables -w 5 "$1" FORWARD -i $dev -o $dev -j ACCEPT; }
 own_ports() { iptables -w 5 "$1" INPUT -i "$dev" -p tcp -m multiport --dports "$ports" -j ACCEPT; }
 size_probes() { iptables -w 5 "$1" INPUT -i "$dev" -p udp --dport 7454 -j ACCEPT; }

@@ -1,6 +1,6 @@
 #!/bin/sh
-# What the addresses of services need on a host before its containers start, and again when somebody has flushed the
-# rules. The agent runs this, and skep-rules.service when the host starts. It can be repeated at any time.
+# Sets up service networking before containers start, and again after the rules are flushed. It is run by the agent, and
+# by skep-rules.service at boot. It is idempotent.
 #
 #   network.sh FOLDER          FOLDER is `network` in the agent's data folder
 #   network.sh FOLDER fences   only reloads the failover fence and the mirror gate
@@ -18,9 +18,9 @@ problem() {
   status=1
 }
 
-# Docker drops what goes from another host, or from another of its networks, to a container. It keeps the chain DOCKER-USER
-# when it finds it. A host that refuses what comes in would refuse its own containers' questions for names.
-# After a restart, Docker 20.10 asks the chain that keeps its networks apart before DOCKER-USER.
+# Docker drops traffic to containers from other hosts or networks, but preserves an existing DOCKER-USER chain. A host
+# that blocks incoming traffic would also block its containers' DNS queries. After a restart, Docker 20.10 evaluates its
+# isolation chain before DOCKER-USER.
 apart=DOCKER-ISOLATION-STAGE-1
 accept() {
   iptables -w 5 -N DOCKER-USER 2>/dev/null
@@ -43,11 +43,11 @@ accept_no_more() {
   done
 }
 
-# Only what has passed the rules finds the way to a container. So without them nobody gets in, however he asks.
+# Only traffic that has passed the rules is routed to containers, so they are unreachable if the rules are missing.
 from_host() { ip rule "$@" pref 90 iif lo to "$range" lookup main; }
 unmarked() { ip rule "$@" pref 91 fwmark "0/$mark" to "$range" blackhole; }
 
-# A host that looks where packets come from (rp_filter=1) would drop all that its containers send.
+# Strict reverse path filtering (rp_filter=1) would drop all traffic from the containers.
 let_marked_in() {
   all=/proc/sys/net/ipv4/conf/all
   if [ "$(cat $all/src_valid_mark)" = 1 ] || { echo 1 >$all/src_valid_mark; } 2>/dev/null; then return 0; fi
@@ -79,7 +79,7 @@ load_fences() { load_fence skep-fence && load_fence skep-gate; }
 load() {
   # Forwarding must not resume while a fenced container is reachable.
   load_fences || return
-  # Rules that are there are at least as new as the saved ones.
+  # Loaded rules are at least as new as the saved ones.
   if [ -s "$folder/rules.nft" ] && ! nft flush chain ip skep loaded 2>/dev/null; then
     nft -f "$folder/rules.nft" || problem "nft rejected $folder/rules.nft"
   fi

@@ -4,8 +4,8 @@
 #
 #     scripts/debian-image.sh postgres|mariadb|sqlite|redis|rabbitmq|nginx|tools|wordpress|gitea    the image is skep-test/NAME:1
 #
-# The databases start as the usual images do: as root, which gives the data folder to the user and then drops its rights.
-# `tools` has programs that need rights: sshd, ping, sudo and crontab. It has nginx too, and the user `tools`.
+# As in the official images, databases start as root, take ownership of the data directory and then drop privileges.
+# `tools` has programs that need capabilities (sshd, ping, sudo and crontab), as well as nginx and the user `tools`.
 set -eu
 
 name=${1:?usage: debian-image.sh postgres|mariadb|sqlite|redis|rabbitmq|nginx|tools|wordpress|gitea}
@@ -89,7 +89,7 @@ chmod 755 "$root" "$root/entrypoint"
 # shellcheck source=/dev/null
 . "$recipe"
 
-# What the scripts of these packages do in an installation.
+# Does the work of these packages' installation scripts.
 finish_tools() {
   echo 'sshd:x:100:65534::/run/sshd:/bin/false' >>"$root/etc/passwd"
   printf 'tty:x:5:\ncrontab:x:101:\n' >>"$root/etc/group"

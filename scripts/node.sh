@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs a program of this checkout on the Node that `npm ci` brought, whatever Node the host has.
+# Runs a script on the Node that `npm ci` installed, regardless of the system's version.
 node=$(dirname "$0")/../node_modules/.bin/node
 if [ ! -x "$node" ]; then
   echo "$1 needs the packages of this checkout: run 'npm ci' first" >&2

@@ -10,7 +10,7 @@ for node in node_modules/node-linux-*/bin/node; do
 done
 if [ -z "${npm_package_resolved:-}" ]; then exit 0; fi
 if [ "${npm_config_global:-}" = true ] && [ ! -d node_modules ]; then
-  # npm prepares the clone with --global too, so that none of its packages come.
+  # npm also passes --global when it prepares the clone, so its dependencies are not installed.
   echo "npm cannot install skep from a git URL with -g. Make a package of it first, and install that:" >&2
   echo "  npm pack URL && npm install -g ./skep-*.tgz" >&2
   exit 1

@@ -1,7 +1,6 @@
 #!/bin/sh
-# Takes away what a run of tests or a benchmark left: the processes that have FOLDER as their TMPDIR, also those in
-# sessions of their own; the hosts that they made with test/rig; the containers of their clusters; what is mounted below
-# the folder; and the folder.
+# Cleans up after a test or benchmark run: processes whose TMPDIR is FOLDER (even in other sessions), their rig hosts
+# and containers, mounts under the directory, and the directory itself.
 #
 #     sh scripts/sweep.sh FOLDER [wait]
 #
@@ -10,7 +9,7 @@ set -u
 folder=${1:?usage: sweep.sh FOLDER [wait]}
 if [ "${2:-}" = wait ]; then cat >/dev/null; fi
 
-# An etcd is given no TMPDIR: it is known by its data. The brackets keep grep from finding itself.
+# etcd has no TMPDIR, so match its data directory. The brackets keep grep from matching itself.
 strays() {
   {
     grep -lzxF "TMPDIR=$folder" /proc/[0-9]*/environ
@@ -18,7 +17,7 @@ strays() {
   } 2>/dev/null | cut -d / -f 3
 }
 
-# end_strays SIGNAL: to all of them, then up to a second until none is left.
+# end_strays SIGNAL: signals all leftover processes, then waits up to a second for them to exit.
 end_strays() {
   # shellcheck disable=SC2046 # a list of numbers
   kill -s "$1" $(strays) 2>/dev/null || true
@@ -28,7 +27,7 @@ end_strays() {
   done
   return 1
 }
-# Three times, for what is started meanwhile.
+# Repeat, to catch processes that start in the meantime.
 end_strays TERM || end_strays KILL || end_strays KILL || end_strays KILL
 
 for made_by in /var/tmp/skep-rig/*/run; do

@@ -23,7 +23,7 @@ dockerd=
 
 say() { printf '==> %s\n' "$*"; }
 
-# alive PID: is it there, and not just a zombie that nobody waits for?
+# alive PID: whether the process exists and is not a zombie.
 alive() {
   [ -r "/proc/$1/stat" ] && ! grep -q '^[0-9]* (.*) Z ' "/proc/$1/stat" 2>/dev/null
 }
@@ -86,7 +86,7 @@ prepare_machine() {
     say "It installs these Debian packages, and starts none of their services: $wanted"
     if [ -t 0 ]; then say 'It begins in 5 seconds. Ctrl-C stops it.' && sleep 5; fi
     apt_install "$wanted"
-    # Since Debian 13 the client is a package of its own.
+    # Since Debian 13, the client is a separate package.
     has_program docker || apt_install docker-cli
   fi
   if [ -z "$lacks" ] && ! ensure_docker; then lacks=Docker; fi
@@ -119,8 +119,8 @@ check_shell_scripts() {
   done
 }
 
-# In a session of its own, so that whatever a test left behind can be stopped with it. vitest.config.ts says what runs
-# side by side.
+# Runs in its own session, so that leftover processes can be stopped with it. vitest.config.ts decides what runs in
+# parallel.
 run_vitest() {
   export SKEP_SIM_SEEDS="${SKEP_SIM_SEEDS:-32}"
   TMPDIR=$run SKEP_TEST_RUN=$work setsid vitest run --reporter=minimal --reporter=./scripts/test/progress.ts \

@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
-# Starts, stops and asks the agent. Under systemd it is skep.service. Without an init system it is a process with a
-# pid file.
+# Starts, stops and queries the agent: skep.service under systemd, or a process with a PID file if there is no init
+# system.
 
 PID_FILE=$RUN/agent.pid
 # The agent records its cluster here: see src/daemon/membership.ts.
@@ -17,13 +17,13 @@ setting() {
 
 data_folder() { setting dataDir "$DATA"; }
 
-# skep WORDS...: the installed program, asking this host's agent whatever the environment says.
+# skep ARGS...: runs the installed CLI against this host's agent, regardless of the environment.
 skep() {
   SKEP_SERVER=$(setting socket "$RUN/skep.sock") NODE_COMPILE_CACHE=$CURRENT/cache \
     "$CURRENT/node" "$CURRENT/skep.mjs" "$@" 9>&-
 }
 
-# has_api: whether this host's agent answers for the cluster. A host that is only a cell does not.
+# has_api: whether this host's agent serves the API, which only servers do.
 has_api() { skep status >/dev/null 2>&1; }
 
 agent_pid() {
@@ -34,7 +34,7 @@ agent_pid() {
     *) pid=$(cat "$PID_FILE" 2>/dev/null) || pid= ;;
   esac
   case $pid in '' | 0 | *[!0-9]*) return 1 ;; esac
-  # Another process may have this number by now.
+  # The PID may have been reused.
   case $(readlink "/proc/$pid/exe" 2>/dev/null) in
     "$RELEASES"/*) printf '%s' "$pid" ;;
     *) return 1 ;;
@@ -47,7 +47,7 @@ child_of() {
 
 agent_runs() { agent_pid >/dev/null; }
 
-# agent_is_of_current: whether it runs, and from the current release.
+# agent_is_of_current: whether the agent is running from the current release.
 agent_is_of_current() {
   pid=$(agent_pid) && [ "$(readlink "/proc/$pid/exe")" = "$(readlink -f "$CURRENT")/node" ]
 }
@@ -78,13 +78,13 @@ start_agent() {
   echo $! >"$PID_FILE"
 }
 
-# announce_restart: makes the cell's lease last 90 s, so that a slow host is not lost during the restart. The agent
-# ends only when its servers know that. An older agent ignores this signal.
+# announce_restart: extends the cell's lease to 90 s, so that a slow host is not marked as lost during the restart. The
+# agent exits only once the servers have confirmed it. Older agents ignore this signal.
 announce_restart() {
   if runs_containers && pid=$(agent_pid); then kill -s URG "$pid" 2>/dev/null || true; fi
 }
 
-# Ends the agent and then its etcd. Containers run on.
+# Stops the agent and then its etcd. Containers keep running.
 stop_agent() {
   if [ "$INIT" = systemd ]; then
     if [ -f "$UNIT" ]; then systemctl stop skep.service >/dev/null 2>&1 || true; fi
@@ -104,7 +104,7 @@ end_process() {
 
 process_ended() { [ ! -r "/proc/$1/stat" ] || grep -q '^[0-9]* (.*) Z ' "/proc/$1/stat" 2>/dev/null; }
 
-# Ends an etcd of Skep that still runs without its agent.
+# Stops Skep's etcd if it is still running without its agent.
 stop_left_etcd() {
   # The brackets keep grep from finding itself.
   grep -lz -e "^--data-dir[=]$(data_folder)/etcd/" /proc/[0-9]*/cmdline 2>/dev/null | cut -d / -f 3 |
@@ -176,7 +176,8 @@ journal_new_data() {
 # The data folder also holds the releases, which are not part of the cluster's state.
 has_state() { [ -n "$(find "$1" -mindepth 1 -maxdepth 1 ! -name releases 2>/dev/null | head -n 1)" ]; }
 
-# The keys of a join without an answer stay. The server may have taken it, and with them the token works again.
+# Keep the keys of an unanswered join. The server may have accepted it, and the token can then be reused only with these
+# keys.
 remove_state() {
   find "$1" -mindepth 1 -maxdepth 1 ! -name releases ! -name volumes ! -name pki -exec rm -rf -- {} + 2>/dev/null || true
   if [ ! -f "$1/pki/joining.json" ] || [ -n "${ended:-}" ]; then rm -rf -- "$1/pki"; fi
@@ -222,28 +223,27 @@ etcd_down() {
 answered_or_ended() {
   if cluster_answers; then return 0; fi
   if has_mesh && cut_off=$(mesh_cut_off reason) && [ -n "$cut_off" ]; then return 0; fi
-  # systemd starts the agent again after two seconds, except when its settings are wrong. The installer does not wait
-  # for ever.
+  # systemd restarts the agent after two seconds unless its settings are invalid, so limit the number of restarts.
   if [ "$INIT" = systemd ]; then
     if [ $(($(restarts) - restarts_before)) -ge 2 ] || systemctl is-failed --quiet skep.service; then ended=1; fi
   elif [ "$INIT" = openrc ]; then
     agent_runs || ended=1
-  # This is our own child. On a busy machine it may not run the agent yet.
+  # This is our own child process, which may not have started the agent yet on a busy machine.
   elif process_ended "$(cat "$PID_FILE")"; then
     ended=1
   fi
   [ -n "$ended" ]
 }
 
-# How often systemd has started the agent again by itself.
+# How many times systemd has restarted the agent automatically.
 restarts() {
   count=
   if [ "$INIT" = systemd ]; then count=$(systemctl show -p NRestarts --value skep.service); fi
   printf '%s' "${count:-0}"
 }
 
-# Whether a server leads and this host's cell is present. A host that is only a cell has no API to ask.
-# If not, $WORK/status says why.
+# Whether the cluster has a leader and this host is registered. If not, $WORK/status has the reason. A host that is only
+# a cell has no API to query.
 cluster_answers() {
   if set_as_cell; then
     cell_registered
@@ -251,7 +251,7 @@ cluster_answers() {
   fi
   timeout 15 "$CURRENT/node" "$CURRENT/skep.mjs" --server "$(setting socket "$RUN/skep.sock")" status -o json \
     >"$WORK/status.json" 2>"$WORK/status" 9>&- || {
-    # This line counts only when the command has said nothing.
+    # A fallback message, in case the command printed nothing.
     asked=$?
     case $asked in
       124) echo 'the agent did not respond to "skep status" within 15 s' ;;
@@ -269,7 +269,7 @@ cluster_answers() {
   fi
 }
 
-# A host that is only a cell says in its log that the servers know it, unless its settings hide that.
+# A host that is only a cell logs its registration, unless its settings suppress that line.
 cell_registered() {
   agent_runs || {
     echo 'the agent is not running' >"$WORK/status"

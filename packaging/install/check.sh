@@ -101,7 +101,7 @@ check_etcd() {
   fi
 }
 
-# Installs a container engine only if somebody asked for it, at a terminal or with an option.
+# A container engine is installed only on request, through a prompt or an option.
 check_engine() {
   if ! runs_containers || find_engine; then return 0; fi
   if have dockerd || podman_can_start; then return 0; fi
@@ -180,7 +180,7 @@ check_ports() {
   done
 }
 
-# port_setting NAME OFFSET: what the settings say, or the default.
+# port_setting NAME OFFSET: the configured port, or the default.
 port_setting() {
   port=
   if [ -f "$CONFIG" ]; then
@@ -189,7 +189,7 @@ port_setting() {
   printf '%s' "${port:-$((PORT_BASE + $2))}"
 }
 
-# port_owner PORT: true when somebody listens on it where the agent will; says who.
+# port_owner PORT: succeeds and prints the process if the port is in use on the agent's address.
 port_owner() {
   # The kernel's notation: each four bytes backwards, in hexadecimal. All zeroes: every address.
   address=$(setting address 127.0.0.1)

@@ -27,7 +27,8 @@ choices_text() {
   if [ -n "$MESH" ]; then printf '%s\t%s\n' mesh 1 endpoint "$ENDPOINT" mesh-range "$MESH_RANGE"; fi
 }
 
-# Before the agent starts: a run without options after a power cut must not turn a host that has joined into a founder.
+# Saved before the agent starts, so that a rerun without options after a power cut cannot make a joined host create a
+# new cluster.
 remember_choices() {
   choices_text >"$WORK/choices"
   if [ -z "$DRY_RUN" ] && ! same_file "$WORK/choices" "$CHOICES"; then put_file "$WORK/choices" "$CHOICES" 644; fi
@@ -37,7 +38,7 @@ is_server() { [ "$ROLE" = both ] || [ "$ROLE" = server ]; }
 
 runs_containers() { [ "$ROLE" = both ] || [ "$ROLE" = cell ]; }
 
-# One check, then engine and etcd if needed, program, settings, service, agent, and the answer of the cluster.
+# The steps are: checks, engine and etcd if needed, program, settings, service, agent and cluster status.
 count_steps() {
   settle_choices
   case $ROLE in

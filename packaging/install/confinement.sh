@@ -1,8 +1,8 @@
 # shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
-# Refuses hosts on which Skep's files would be out of reach: of systemd under SELinux, or of a Docker in a snap.
+# Rejects hosts where systemd (under SELinux) or Docker (in a snap) could not access Skep's files.
 
 check_confinement() {
-  # A host that has its agent must always be able to take an upgrade.
+  # An existing installation must always be upgradable.
   if [ "$ROLE" = cli ] || { [ -L "$CURRENT" ] && [ -f "$CONFIG" ]; }; then return 0; fi
   if [ -z "$ALLOW_SELINUX" ] && [ "$(cat "$ROOT/sys/fs/selinux/enforce" 2>/dev/null)" = 1 ]; then
     problem "SELinux is in enforcing mode. Skep has no policy for it, so systemd may fail to start the agent" \
@@ -14,7 +14,7 @@ check_confinement() {
   fi
 }
 
-# The command of a snap is often not on root's PATH. A second Docker must not be installed beside it then.
+# A snap's command is often missing from root's PATH, which must not cause a second Docker to be installed.
 docker_is_snap() {
   if ! docker_answers; then
     [ -e "$ROOT/snap/docker/current" ]

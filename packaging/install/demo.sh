@@ -22,7 +22,7 @@ step_demo_image() {
   step_ok "$DEMO_IMAGE"
 }
 
-# The last one found, as demo-image.sh does. To `command -v` of busybox's own shell it is no file.
+# Uses the last match, as demo-image.sh does. In BusyBox's own shell, `command -v` does not return a path.
 static_busybox() {
   box=
   for folder in /bin /usr/bin /usr/local/bin; do
@@ -53,8 +53,8 @@ step_demo_run() {
   step_ok
 }
 
-# hello_state: such as "2/3 starting"; nothing when there is no LRP hello. By its whole name: "skep ps hello" would find
-# hello-world too.
+# hello_state: such as "2/3 starting", or nothing if the service does not exist. Matches the full name, because "skep ps
+# hello" would also find hello-world.
 hello_state() { skep ps 2>/dev/null | awk '$1 == "hello" { print $2, $3 }'; }
 
 hello_runs() {
@@ -64,7 +64,7 @@ hello_runs() {
 
 hello_runs_or_crashed() { hello_runs || hello_state | grep -q crashed; }
 
-# An LRP hello from before may be stopped, or have crashed while its image was away.
+# An existing hello service may be stopped, or may have crashed while its image was missing.
 revive_hello() {
   case $(hello_state) in
     0/0*)
@@ -100,13 +100,13 @@ remove_demo_image() {
   forget demo-image "$engine"
 }
 
-# The last words: proof, and what to type next.
+# Prints the result and the next commands to run.
 finish() {
   if [ -n "$DRY_RUN" ]; then
     if [ -n "$CHANGED" ]; then echo 'Nothing was changed: this was a dry run.'; else echo 'Nothing to do.'; fi
     return 0
   fi
-  # All is done: a reader that goes away now, as `| head` does, ends this in silence.
+  # The work is done, so exit silently if the reader closes the pipe, as `| head` does.
   COMMITTED=
   rm -rf "$WORK"
   trap - PIPE
@@ -167,7 +167,7 @@ next_of_every_host() {
   hint "${SUDO}$CURRENT/install.sh --uninstall" 'uninstall (--purge also deletes data)'
 }
 
-# A cell alone cannot be asked about the cluster.
+# A host that is only a cell cannot report the cluster's status.
 next_of_cell() {
   echo "This host is in the cluster as $(setting name host). Manage it from one of the servers."
   echo "Next steps, on a server${JOIN:+, such as ${JOIN%:*}}:"

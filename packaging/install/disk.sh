@@ -1,9 +1,9 @@
 # shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
-# The one way to write a file that must survive a power cut; test/repo/durable.test.ts finds every other. It syncs single
-# files and directories, because a sync of everything waits for every writer of a busy host.
+# Writes files so that they survive a power cut. test/repo/durable.test.ts rejects any other method. Files and
+# directories are synced individually, because a global sync waits for every writer on a busy host.
 
-# The sync of Rust's coreutils, as in Ubuntu 26.04, syncs everything whatever files it gets. Its `sync -d` may leave
-# out a new name or mode. So Perl, which every Debian and Ubuntu has, does it there.
+# The Rust coreutils in Ubuntu 26.04 sync everything regardless of the arguments, and their `sync -d` may miss a new
+# name or mode. There, use Perl, which every Debian and Ubuntu has.
 FSYNC=
 # shellcheck disable=SC2016 # for Perl to expand
 case $(command -v perl >/dev/null && sync --version 2>/dev/null) in
@@ -15,7 +15,7 @@ sync_files() {
   if [ -n "$FSYNC" ]; then LC_ALL=C perl -e "$FSYNC" -- "$@"; else sync "$@"; fi
 }
 
-# write_file SOURCE PATH [MODE]: a cut leaves the old file or the new one, and after the call the new one.
+# write_file SOURCE PATH [MODE]: replaces the file atomically and durably.
 write_file() {
   cp -p "$1" "$2.skep-new" &&
     { [ -z "${3:-}" ] || chmod "$3" "$2.skep-new"; } &&
@@ -23,7 +23,7 @@ write_file() {
     move_file "$2.skep-new" "$2"
 }
 
-# move_file FROM TO: within one directory, for what is on the disk already.
+# move_file FROM TO: renames an already synced file within its directory.
 move_file() { mv -fT "$1" "$2" && sync_files "${2%/*}"; }
 
 # move_tree FROM TO: the same for a directory that another program has filled.
@@ -35,7 +35,7 @@ move_tree() {
   fi && move_file "$1" "$2"
 }
 
-# add_line FILE LINE: a cut during the call may tear this line, but none before it.
+# add_line FILE LINE: a power cut during the call may truncate this line, but no earlier one.
 add_line() { printf '%s\n' "$2" >>"$1" && sync_files "$1" "${1%/*}"; }
 
 # drop_lines FILE GREP-ARGUMENTS...: takes out the lines that match.
@@ -45,7 +45,7 @@ drop_lines() {
   { grep -av "$@" "$dropped_from" || [ $? = 1 ]; } >"$WORK/lines" && write_file "$WORK/lines" "$dropped_from" 600
 }
 
-# sync_folders PATH...: makes durable what was created or removed in those that exist.
+# sync_folders PATH...: syncs the entries of those directories that exist.
 sync_folders() {
   for synced; do
     shift
@@ -54,18 +54,18 @@ sync_folders() {
   if [ $# -gt 0 ]; then sync_files "$@"; fi
 }
 
-# Where this script and the programs that it calls create and remove things.
+# Syncs the directories that this script and its subprocesses modify.
 sync_places() {
   sync_folders "$STATE" "${STATE%/*}" "$DATA" "$RELEASES" "$OPT" "${OPT%/*}" "${CONFIG%/*}" "$ROOT/etc" "${LAUNCHER%/*}" \
     "${UNIT%/*}" "${UNIT%/*}/multi-user.target.wants" "${OPENRC_SCRIPT%/*}" "$ROOT/etc/runlevels/default"
 }
 
-# Earlier releases did not sync, so a cut may have left their files empty or full of zeroes.
+# Earlier releases did not sync, so a power cut may have left their files empty or full of zeroes.
 has_text() { [ -f "$1" ] && LC_ALL=C grep -aq '[[:graph:]]' "$1"; }
 
 is_blank() { [ -f "$1" ] && ! has_text "$1"; }
 
-# whole_lines FILE: without a line that has zeroes or no end. Half a line of the journal would name the wrong path.
+# whole_lines FILE: skips lines with zeroes or without a newline. A partial journal line would name the wrong path.
 whole_lines() {
   tr '\0' '\r' <"$1" | while IFS= read -r whole; do
     case $whole in *"$RETURN"*) ;; *) printf '%s\n' "$whole" ;; esac
@@ -73,7 +73,7 @@ whole_lines() {
 }
 RETURN=$(printf '\r')
 
-# mend_lines FILE...: takes out what a cut has torn.
+# mend_lines FILE...: removes lines that a power cut has damaged.
 mend_lines() {
   for mended; do
     if [ ! -f "$mended" ]; then continue; fi

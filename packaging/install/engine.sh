@@ -9,7 +9,7 @@ DOCKERD_LOG=$(dirname "$LOG")/dockerd.log
 PODMAN_SOCKET=/run/podman/podman.sock
 ENGINE=
 
-# find_engine: true when one answers; $ENGINE is its command, $ENGINE_NAME is for people.
+# find_engine: succeeds if an engine responds. Sets $ENGINE to its command and $ENGINE_NAME to its display name.
 find_engine() {
   ENGINE=
   if docker_answers; then
@@ -24,10 +24,10 @@ find_engine() {
 
 docker_answers() { have docker && ! docker_is_podman && timeout 20 docker version >/dev/null 2>&1; }
 
-# The package podman-docker has a `docker` that is Podman's own command, and answers where no service does.
+# The podman-docker package provides a `docker` command that runs Podman, and works without any service.
 docker_is_podman() { docker --version 2>/dev/null | grep -qi podman; }
 
-# The agent uses the socket, which the plain command does without.
+# The agent needs the socket, although the podman command does not.
 podman_answers() { have podman && [ -S "$PODMAN_SOCKET" ] && podman_version >/dev/null; }
 
 podman_version() { timeout 20 podman --url "unix://$PODMAN_SOCKET" version --format '{{.Server.Version}}' 2>/dev/null; }
@@ -71,7 +71,7 @@ ready_engine() {
     if change "apt-get install $wanted"; then
       keep_containers_running
       apt_install package $wanted
-      # Since Debian 13 the client is a package of its own.
+      # Since Debian 13, the client is a separate package.
       have docker || apt_install package docker-cli
       # Docker 23 and later needs it for BuildKit. Debian 12 has no such package, and needs none.
       if apt-cache show docker-buildx 2>/dev/null | grep -q '^Package:'; then
@@ -90,8 +90,8 @@ DOCKER_SETTINGS=/etc/docker/daemon.json
 DOCKER_DATA=/var/lib/docker
 LIVE_RESTORE='{ "live-restore": true }'
 
-# Only for a Docker that this script installs on a host that never had one. Every Docker leaves the directory
-# swarm. If it was in a Swarm, Docker would not start with this setting.
+# Applies only to a host's first Docker, installed by this script. Any earlier Docker leaves a swarm directory, and a
+# former Swarm member would not start with this setting.
 keep_containers_running() {
   if [ -e "$DOCKER_SETTINGS" ] || [ -e "$DOCKER_DATA/swarm" ]; then return 0; fi
   echo "$LIVE_RESTORE" >"$WORK/daemon.json"
@@ -101,7 +101,7 @@ keep_containers_running() {
   note "enabled live-restore in $DOCKER_SETTINGS so that containers survive Docker restarts; disable it before using Swarm"
 }
 
-# When the Docker of this script is gone. A file that somebody has edited stays.
+# Runs after the Docker that this script installed has been removed. An edited file is kept.
 remove_docker_settings() {
   if have dockerd || ! was_made docker-settings "$DOCKER_SETTINGS"; then return 0; fi
   if [ "$(cat "$DOCKER_SETTINGS" 2>/dev/null)" = "$LIVE_RESTORE" ]; then rm -f "$DOCKER_SETTINGS"; fi
@@ -147,7 +147,7 @@ start_docker() {
   note "no systemd: dockerd is running in the background and logging to $DOCKERD_LOG; stop it with: kill \$(cat $DOCKERD_PID)"
 }
 
-# Answers, or has ended.
+# Whether dockerd responds or has exited.
 dockerd_settled() { docker_answers || ! kill -0 "$(cat "$DOCKERD_PID")" 2>/dev/null; }
 
 # A machine without an init system may lack the cgroup mounts that Docker wants.
@@ -183,7 +183,7 @@ step_etcd() {
 
 etcd_version() { etcd --version 2>/dev/null | awk 'NR == 1 { print $3 }'; }
 
-# Servers join as learners, which etcd has since 3.4. Ubuntu 22.04 brings 3.3.
+# Servers join as learners, which requires etcd 3.4. Ubuntu 22.04 ships 3.3.
 etcd_is_old() {
   case $(etcd_version) in
     [0-2].* | 3.[0-3] | 3.[0-3].*) return 0 ;;

@@ -3,7 +3,7 @@
 # the cluster of the token, and its certificate is valid by this host's clock. It sends no secret.
 # src/base/node/pinned-ca.ts asks the same questions; this uses OpenSSL, because Skep is not installed yet.
 
-# check_join: a host that has its certificate joined long ago.
+# check_join: skipped if the host already has its certificate.
 check_join() {
   if [ -z "$JOIN" ] || { [ -z "$REJOIN" ] && [ -f "$(data_folder)/pki/host.json" ]; }; then return 0; fi
   if [ -z "$TOKEN_FILE" ] && ! has_text "$TOKEN" && [ -z "$(setting tokenFile '')" ]; then
@@ -37,7 +37,7 @@ ask_server() {
   check_clock_of_server
 }
 
-# why_no_answer STATUS: in OpenSSL's words, shortened.
+# why_no_answer STATUS: a short form of OpenSSL's error.
 why_no_answer() {
   if grep -q '^CONNECTED' "$WORK/join"; then
     echo "$JOIN does not support TLS 1.3, so it is not a Skep server"

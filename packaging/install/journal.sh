@@ -1,9 +1,8 @@
 # shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
-# Remembers what a run did, in two files in $STATE:
-# - `made` lists what Skep installed on this machine, so that --uninstall can remove it.
-# - `undo` lists how to take back each change of this run. It exists only while the run goes on.
-# A line is on the disk before its change. If a step fails, the run takes back all changes. After a kill or a power cut,
-# the next run keeps the lines and goes on from there, because every step first looks at what is done already.
+# Records a run's changes in two files in $STATE. `made` lists what Skep installed, for --uninstall. `undo` lists how to
+# revert each change, and exists only during a run. Each line is synced before its change is made. If a step fails, all
+# changes are reverted. After a kill or power cut, the next run keeps the lines and resumes, since every step is
+# idempotent.
 
 TAB=$(printf '\t')
 UNDO=
@@ -30,7 +29,7 @@ begin_run() {
   trap 'interrupted 129' HUP
   trap 'interrupted 130' INT
   trap 'interrupted 143' TERM
-  # Nobody reads the output any more, for example because the SSH connection was closed.
+  # The output was closed, for example because the SSH connection ended.
   trap 'interrupted 141' PIPE
 }
 
@@ -64,7 +63,7 @@ open_journal() {
   chmod 600 "$STATE/made"
   # A run that was killed at this point may have made them without noting it.
   for folder in $NEW_FOLDERS "$STATE"; do made folder "$folder"; done
-  # A cut may have emptied the history. An upgrade would then delete the release that a rollback needs.
+  # A power cut may have emptied the history. An upgrade would then delete the release that a rollback needs.
   if [ -n "$BEFORE" ] && [ ! -s "$HISTORY" ]; then remember_release "$BEFORE"; fi
   UNDO=$STATE/undo
   touch "$UNDO"
@@ -73,8 +72,8 @@ open_journal() {
   if [ -n "$WAS_CUT_SHORT" ]; then set_started_aside; fi
 }
 
-# Takes over from a run that was killed. Its lines stay, so a failure of this run takes back the changes of both. But if
-# the release that it installed works by now, this run begins from that release.
+# Resumes a run that was killed. Its journal is kept, so a failure reverts both runs. If the release that it installed
+# now works, this run starts from that release instead.
 go_on_from_cut_short() {
   if [ ! -e "$STATE/undo" ]; then return 0; fi
   note 'resuming an interrupted installation'
@@ -93,7 +92,7 @@ go_on_from_cut_short() {
   finish_packages
 }
 
-# Forgets with which settings the agent was started, so that it starts again.
+# Clears the record of the agent's settings, which forces a restart.
 set_started_aside() {
   if is_kept "$STATE/started" && [ -f "$STATE/started.skep-before" ]; then
     rm -f "$STATE/started"
@@ -127,7 +126,7 @@ all_made() {
 
 forget() { drop_lines "$STATE/made" -xF "$1$TAB$2"; }
 
-# undo_by VERB [ARGUMENT]: notes how to take back the next change.
+# undo_by VERB [ARGUMENT]: records how to revert the next change.
 undo_by() {
   if [ -n "$UNDO" ]; then add_line "$UNDO" "$1$TAB${2:-}"; fi
 }
@@ -161,12 +160,12 @@ put_file() {
   write_file "$1" "$2" "$3"
 }
 
-# is_kept PATH: the undo file already knows how to bring back what was there first.
+# is_kept PATH: whether the journal can already restore the original file.
 is_kept() { [ -n "$UNDO" ] && grep -qxF -e "restore$TAB$1" -e "remove$TAB$1" "$UNDO"; }
 
 same_file() { [ -f "$2" ] && cmp -s "$1" "$2"; }
 
-# The cluster works. From here on, a failure takes nothing back.
+# The cluster works, so later failures are not rolled back.
 commit_run() {
   if [ -z "$UNDO" ]; then return 0; fi
   if [ "$MODE" = install ]; then
@@ -180,7 +179,7 @@ commit_run() {
 
 close_journal() {
   sync_places
-  # This line decides: if the run is killed before it, a later failure takes back its changes; after it, never.
+  # This is the commit point. If the run is killed before it, a later failure still reverts its changes.
   rm -f "$UNDO"
   UNDO=
   sync_folders "$STATE"
@@ -207,7 +206,7 @@ end_run() {
   exit "$status"
 }
 
-# A command failed, and the step has no message for it. The command's own message stands above.
+# Handles a failed command that the step has no message for. The command has already printed its own error.
 unexpected_end() {
   echo failed
   STEP_OPEN=
@@ -218,11 +217,11 @@ unexpected_end() {
   } >&2
 }
 
-# The cluster counts on a host that has joined, maybe as a voter, and its token is used up. So nothing is taken back.
+# A join is never reverted, because its token is spent and the cluster may rely on the host's vote.
 keep_if_joined() {
   if ! is_joining; then return 1; fi
   if [ ! -f "$(data_folder)/pki/host.json" ]; then
-    # It may join at this very moment. Only when it has ended is that certain.
+    # The agent may be joining right now, so stop it before checking again.
     stop_agent
     if [ ! -f "$(data_folder)/pki/host.json" ]; then return 1; fi
     start_agent

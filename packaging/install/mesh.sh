@@ -1,13 +1,13 @@
 # shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
-# What the mesh needs: WireGuard, and with systemd the units that raise its interface while no agent runs. Nothing here
-# touches an interface that is up, so an upgrade ends no session.
+# Installs WireGuard for the mesh, and the systemd units that bring its interface up without the agent. An active
+# interface is left alone, so upgrades do not drop sessions.
 
 MESH_UNIT=$(dirname "$UNIT")/skep-mesh.service
 WIREGUARD_UNIT=$(dirname "$UNIT")/skep-wireguard.service
 
 mesh_folder() { printf '%s/mesh' "$(data_folder)"; }
 
-# has_mesh: by the options, or by settings that somebody has written.
+# has_mesh: whether the options or the existing settings enable the mesh.
 has_mesh() { [ "$ROLE" != cli ] && { [ -n "$MESH" ] || grep -qs '^mesh:' "$CONFIG"; }; }
 
 is_member() { [ -f "$(data_folder)/pki/host.json" ]; }
@@ -51,7 +51,7 @@ check_endpoint_is_outside() {
   fi
 }
 
-# The agent asks the same, and a server does for a host that joins. A route shorter than /8 is the default route of a VPN.
+# The agent repeats this check, as does a server for a joining host. A route shorter than /8 is a VPN's default route.
 check_mesh_range_is_free() {
   range=${MESH_RANGE:-198.18.0.0/16}
   taken=$({ ip -4 route show table all root "$range" && ip -4 route show table all match "$range"; } 2>/dev/null |
@@ -69,7 +69,7 @@ mesh_settings() {
   if [ -n "$MESH_RANGE" ]; then printf '  range: %s\n' "$MESH_RANGE"; fi
 }
 
-# Only a try shows it: a container lists the modules of its host, and may load none.
+# Creating an interface is the only reliable test: a container lists its host's modules, but may be unable to load them.
 kernel_has_wireguard() {
   if ip -d link show dev skepwg >"$WORK/link" 2>/dev/null; then
     grep -q '^ *wireguard' "$WORK/link"

@@ -2,8 +2,8 @@
 # Installs Debian packages with apt-get, only if something is missing. It notes their names first, so that the removal
 # knows them even if this run is killed.
 
-# apt_install KIND NAME...: KIND is `package`, or `build-package` for what goes again after the build. Fails the
-# step when apt-get does.
+# apt_install KIND NAME...: KIND is `package`, or `build-package` for one that is removed after the build. Fails the
+# step if apt-get fails.
 apt_install() {
   apt_try "$@" || {
     shift
@@ -29,7 +29,7 @@ apt_failed() {
     "check that 'apt-get install $*' works here (network, /etc/apt/sources.list), then run this again" "$WORK/apt.log"
 }
 
-# Notes what will be new. A line of an upgrade has the old version, in brackets, as its third word.
+# Records the new packages. For an upgrade, the third word of the line is the old version in brackets.
 plan_install() {
   plan_kind=$1
   shift
@@ -43,7 +43,7 @@ retry_install() {
   apt_get update && apt_get install "$@"
 }
 
-# What a run that was killed had unpacked is not set up yet. Who installs packages right now is waited for.
+# Configures packages that a killed run left unpacked, after waiting for any installation in progress.
 finish_packages() {
   if ! have dpkg; then return 0; fi
   within 120 packages_settled || true
@@ -54,7 +54,8 @@ finish_packages() {
 
 packages_whole() { [ -z "$(dpkg --audit 2>&1)" ]; }
 
-# packages_settled: all are set up, or one cannot be; false while somebody else is at it.
+# packages_settled: fails while another process holds dpkg's lock, and succeeds once configuration has finished or
+# failed.
 packages_settled() {
   packages_whole ||
     LC_ALL=C DEBIAN_FRONTEND=noninteractive dpkg --configure -a >"$WORK/apt.log" 2>&1 </dev/null 9>&- ||
@@ -79,12 +80,12 @@ is_installed() {
   [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
 }
 
-# forget_absent KIND: what was noted and did not come.
+# forget_absent KIND: drops recorded packages that were never installed.
 forget_absent() {
   for name in $(all_made "$1"); do is_installed "$name" || forget "$1" "$name"; done
 }
 
-# remove_packages NAME...: only if nothing else goes with them; true when they are gone.
+# remove_packages NAME...: removes them unless that would remove other packages. Succeeds if they are gone.
 remove_packages() {
   apt_get purge -s "$@" || return 1
   # shellcheck disable=SC2013 # words

@@ -3,7 +3,7 @@
 # in use. A release file contains the program, a checkout builds it, and an installed release has it already. It is
 # prepared in another folder and renamed when it is complete.
 
-# A release file brings it; a checkout builds it; the script of an installed release has it already.
+# Whether this is a checkout, which has to build the program.
 from_source() { [ -d "$HERE/src" ]; }
 
 is_installed_release() { [ -f "$HERE/skep.mjs" ] && [ -x "$HERE/node" ]; }
@@ -33,7 +33,7 @@ name_release() {
   RELEASE_PATH=$RELEASES/$RELEASE
 }
 
-# Of all that a built release is made from.
+# A checksum of all the build's inputs.
 sum_of_sources() {
   (
     cd "$HERE" || exit 1
@@ -84,17 +84,17 @@ unpack_release() {
     fail "the content of $FILE does not match its checksums" "check whether the disk is full: df -h $RELEASES" "$WORK/step.log"
 }
 
-# An empty file runs too, and ends well.
+# Check the size, because running an empty file also succeeds.
 release_works() {
   [ -x "$1/node" ] && [ -s "$1/node" ] && [ -s "$1/skep.mjs" ] && quietly "$1/node" "$1/skep.mjs" --version
 }
 
-# is_as_unpacked DIRECTORY: it looks only when a release file is at hand to repair it.
+# is_as_unpacked DIRECTORY: verifies the files, but only if a release file is available to repair them.
 is_as_unpacked() {
   [ -z "$FILE" ] || [ ! -e "$1/SHA256SUMS" ] || (cd "$1" && sha256sum -c SHA256SUMS >/dev/null 2>&1)
 }
 
-# Node keeps what the first command compiled: every later one starts a third faster.
+# Fills Node's compile cache, which makes later commands start a third faster.
 warm_up() { skep ps >/dev/null 2>&1 || true; }
 
 build_program() {
@@ -131,7 +131,7 @@ modules_match() {
   ' "$1"
 }
 
-# In a copy, so that the checkout stays as it is.
+# Works in a copy, to leave the checkout unchanged.
 fetch_modules() {
   if ! have npm; then install_npm; fi
   BUILD=$STAGE.build
@@ -147,7 +147,7 @@ fetch_modules() {
 
 npm_ci() { (cd "$BUILD" && quietly npm ci --include=dev --no-audit --no-fund --cache "$BUILD/.npm"); }
 
-# Debian's npm is some hundred packages, wanted for a minute: they are taken away again after the build.
+# Debian's npm pulls in hundreds of packages, so they are removed after the build.
 install_npm() {
   if ! have apt-get; then
     fail 'npm is required to download Node.js, but is not installed' 'install npm, or use a checkout where npm ci has already been run'
@@ -171,7 +171,7 @@ drop_build_packages() {
   for name in $names; do forget build-package "$name"; done
 }
 
-# point_current RELEASE: in one step; without a release there is none.
+# point_current RELEASE: switches the link atomically, or removes it if RELEASE is empty.
 point_current() {
   if [ -z "$1" ]; then
     rm -f "$CURRENT"
@@ -187,7 +187,7 @@ current_release() {
   if [ -L "$CURRENT" ]; then basename "$(readlink "$CURRENT")"; fi
 }
 
-# The last three that were in use stay.
+# Keeps the three most recently used releases.
 prune_releases() {
   if [ "$BEFORE" = "$RELEASE" ] || [ "$MODE" != install ]; then return 0; fi
   for folder in "$RELEASES"/*; do

@@ -6,7 +6,7 @@
 FILE=
 HEADER=
 
-# find_release_file: $FILE is what was asked for: a file, the newest in a folder, this very script, or nothing.
+# find_release_file: sets $FILE to the given file, the newest one in the given directory, this script, or nothing.
 find_release_file() {
   if [ -n "$FROM_FILE" ]; then
     FILE=$FROM_FILE
@@ -33,7 +33,7 @@ find_release_file() {
   fi
 }
 
-# refused WHAT REMEDY: a problem of the release file: it has an exit status of its own.
+# refused WHAT REMEDY: reports an invalid release file, which has its own exit status.
 refused() {
   CHECK_STATUS=5
   problem "$1" "$2"
@@ -62,7 +62,7 @@ newest_release() {
   done | sort -V | tail -n 1
 }
 
-# Whether the file is whole, ours, and for this machine.
+# Checks the file's integrity, signature and platform.
 check_release() {
   find_release_file
   if [ -z "$FILE" ]; then return 0; fi
@@ -104,8 +104,8 @@ check_signature() {
   fi
 }
 
-# decode_signature: into a file. Some bits of the last character mean nothing to base64: what they are is checked as
-# well, by encoding it again, so that a file with any wrong bit is refused.
+# decode_signature: writes it to a file. Base64 ignores some bits of the last character, so the result is re-encoded and
+# compared, to detect any changed bit.
 decode_signature() {
   header signature | base64 -d >"$WORK/signature" 2>/dev/null &&
     [ "$(base64 <"$WORK/signature" | tr -d '\n')" = "$(header signature)" ]
@@ -119,8 +119,8 @@ public_key() {
   fi
 }
 
-# find_verifier: the Node of an installed release, trusted as that is, while it runs; else OpenSSL, which can do
-# Ed25519 since version 3.
+# find_verifier: uses the installed release's Node if it runs, since that is already trusted. Otherwise uses OpenSSL,
+# which supports Ed25519 from version 3.
 find_verifier() {
   VERIFIER=
   if [ "$("$CURRENT/node" -p 1 2>/dev/null)" = 1 ]; then
@@ -156,7 +156,7 @@ note_other_key() {
   printf '\n%s\n' "$warning" >&2
 }
 
-# unpack_payload FOLDER [NAME...]: all of the archive, or some names of it.
+# unpack_payload FOLDER [NAME...]: extracts the whole archive, or only the named entries.
 unpack_payload() {
   folder=$1
   shift
@@ -164,14 +164,14 @@ unpack_payload() {
     tar -xf - -C "$folder" "$@" 2>>"$WORK/step.log"
 }
 
-# The signed lines have the sum of the list of sums, and that has every file: nothing else may be there.
+# The signed header has the checksum of SHA256SUMS, which must list every file.
 payload_is_whole() {
   [ "$(sum_of "$1/SHA256SUMS")" = "$(header sums-sha256)" ] &&
     (cd "$1" && sha256sum -c SHA256SUMS >"$WORK/step.log" 2>&1) &&
     [ "$(cd "$1" && find . -type f | wc -l)" -eq $(($(wc -l <"$1/SHA256SUMS") + 1)) ]
 }
 
-# Templates and the demo come from the release that is set up, not from the script that does it.
+# Templates and the demo come from the release being installed, not from the running script's release.
 unpack_kit() {
   if [ -z "$FILE" ]; then return 0; fi
   KIT=$WORK/kit
@@ -183,7 +183,7 @@ unpack_kit() {
   }
 }
 
-# release_has NAME: does the release that is set up bring this program of its own?
+# release_has NAME: whether the release being installed bundles this program.
 release_has() {
   if [ -n "$FILE" ]; then [ "$(header "$1")" != none ]; else [ -x "$HERE/$1" ] && is_installed_release; fi
 }

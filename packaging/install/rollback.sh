@@ -19,7 +19,7 @@ rollback_skep() {
   release_works "$RELEASE_PATH" || fail "$RELEASE failed to run" "install another one: ${SUDO}$AGAIN --from-file FILE" "$WORK/step.log"
   refuse_release_without_mesh
   refuse_newer_records
-  # Settings and unit are not touched: what the agent runs with is what it ran with.
+  # The settings and unit are unchanged, so reuse their recorded checksums.
   CONFIG_SUM=$(cut -d ' ' -f 2 "$STATE/started" 2>/dev/null) || CONFIG_SUM=
   UNIT_SUM=$(cut -d ' ' -f 3 "$STATE/started" 2>/dev/null) || UNIT_SUM=
   open_journal
@@ -37,7 +37,7 @@ rollback_skep() {
   echo "Rolled back to $RELEASE. $now is kept in $RELEASES until the next upgrade."
 }
 
-# Only servers read records. One that does not answer may be the reason for the rollback, so that is no refusal.
+# Only servers read records. An unresponsive server does not block the rollback, since it may be the reason for it.
 refuse_newer_records() {
   case "$now $RELEASE" in
     *' 0.1.'*) set -- ;;
@@ -61,7 +61,7 @@ refuse_newer_records() {
   fi
 }
 
-# release_before RELEASE: the newest one in the history that is still there, other than that.
+# release_before RELEASE: the newest other release in the history that is still installed.
 release_before() {
   if [ ! -f "$HISTORY" ]; then return 0; fi
   whole_lines "$HISTORY" | { grep -vxF "$1" || true; } | while read -r name; do
@@ -69,5 +69,5 @@ release_before() {
   done | tail -n 1
 }
 
-# forget_release RELEASE: a second rollback goes further back, and not here again.
+# forget_release RELEASE: makes a second rollback go further back instead of returning to this release.
 forget_release() { drop_lines "$HISTORY" -xF "$1"; }

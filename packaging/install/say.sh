@@ -8,7 +8,7 @@ STEP_OPEN=
 NOTES=
 CHANGED=
 
-# open_log WORDS: what follows is also written, with times, where --log says; --quiet leaves only errors.
+# open_log ARGS: also writes the output to the --log file, with timestamps. --quiet prints only errors.
 open_log() {
   if [ -n "$LOG_FILE" ] && ! printf '%s install.sh %s\n' "$(date '+%F %T')" "$1" >>"$LOG_FILE"; then
     misuse "--log: $LOG_FILE is not writable"
@@ -63,7 +63,7 @@ note() {
   if [ -z "$STEP_OPEN" ]; then printf '    %s\n' "$1"; fi
 }
 
-# change TEXT: true when the change is to be made; with --dry-run it is only told.
+# change TEXT: succeeds if the change should be made. With --dry-run, it only prints TEXT.
 change() {
   CHANGED=1
   if [ -z "$DRY_RUN" ]; then return 0; fi

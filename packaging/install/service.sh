@@ -12,7 +12,7 @@ step_settings() {
   step_ok "$CONFIG"
 }
 
-# Members may use the API's socket. Not below another root: groups are the whole machine's.
+# Members may use the API socket. Skipped under a custom root, because groups are system-wide.
 make_group() {
   if [ -n "$ROOT" ] || grep -q "^$GROUP:" /etc/group; then return 0; fi
   if change "create the group $GROUP, whose members can access the cluster"; then
@@ -24,7 +24,7 @@ make_group() {
   fi
 }
 
-# Only a file that nobody edited is replaced; beside an edited one the new one is put as .new.
+# An edited file is kept, and the new version is saved next to it as .new.
 write_settings() {
   settings_text >"$WORK/agent.yaml"
   CONFIG_SUM=$(sum_of "$WORK/agent.yaml")
@@ -35,14 +35,14 @@ write_settings() {
       change "write $CONFIG" || return 0
       put_file "$WORK/agent.yaml" "$CONFIG" 644
     fi
-    # What nobody has edited is known by its sum. A run that was killed before this line left the one before.
+    # The checksum identifies an unedited file. A run that was killed before this line left the previous checksum.
     printf '%s\n' "$CONFIG_SUM" >"$WORK/config.sum"
     if [ -z "$DRY_RUN" ] && ! same_file "$WORK/config.sum" "$STATE/config.sum"; then
       put_file "$WORK/config.sum" "$STATE/config.sum" 644
     fi
     return 0
   fi
-  # What the agent runs with is the operator's text: a new template of ours is no reason to restart it.
+  # The agent uses the operator's file, so a new template does not require a restart.
   CONFIG_SUM=edited
   if [ "$(sum_of "$WORK/agent.yaml")" = "$installed_sum" ] || same_file "$WORK/agent.yaml" "$CONFIG.new"; then
     return 0
@@ -54,7 +54,7 @@ write_settings() {
 
 sum_of() { sha256sum <"$1" | cut -c 1-64; }
 
-# The template, with what is not a default here. The name is pinned: a host that is renamed stays the same cell.
+# The template plus this host's settings. The name is pinned, so a renamed host remains the same cell.
 settings_text() {
   name=$(uname -n | sed 's/[^a-zA-Z0-9._-]/-/g; s/^[^a-zA-Z0-9]*//' | cut -c 1-60)
   name=${NAME:-$(setting name "${name:-host}")}
@@ -68,7 +68,7 @@ settings_text() {
   if [ "${ENGINE:-}" = podman ]; then printf 'dockerHost: unix:///run/podman/podman.sock\n'; fi
 }
 
-# What the role and its options come to.
+# The settings for the role and its options.
 role_settings() {
   # In YAML the bracket of an IPv6 address would begin a list.
   case $JOIN in
@@ -95,7 +95,7 @@ role_settings() {
   fi
 }
 
-# The token with which the agent joins, for root's eyes.
+# Saves the join token, readable only by root.
 write_token() {
   if [ ! -s "$WORK/token" ] || same_file "$WORK/token" "$TOKEN"; then return 0; fi
   if change "write $TOKEN"; then put_file "$WORK/token" "$TOKEN" 600; fi
@@ -127,7 +127,7 @@ step_service() {
   step_ok
 }
 
-# Below another root it also says where the cluster of that root is.
+# Under a custom root, the launcher also points to that root's cluster.
 launcher_text() {
   echo '#!/bin/sh'
   echo '# The command skep, from install.sh.'
@@ -135,13 +135,13 @@ launcher_text() {
     # shellcheck disable=SC2016 # for the launcher to expand
     printf 'SKEP_SERVER=${SKEP_SERVER:-%s}\nexport SKEP_SERVER\n' "$RUN/skep.sock"
   fi
-  # Node's cache of compiled code, without which every start takes half as long again. It is per user.
+  # Node's per-user compile cache. Without it, every start takes 50% longer.
   printf 'cache=%s/cache\n' "$CURRENT"
   # shellcheck disable=SC2016 # for the launcher to expand
   echo '[ -w "$cache" ] || cache=${XDG_CACHE_HOME:-${HOME:-/nonexistent}/.cache}/skep'
   # shellcheck disable=SC2016 # for the launcher to expand
   echo 'export NODE_COMPILE_CACHE="$cache"'
-  # Without the -- Node takes the --env-file of skep for its own.
+  # Without the --, Node would consume Skep's --env-file.
   printf 'exec %s/node -- %s/skep.mjs "$@"\n' "$CURRENT" "$CURRENT"
 }
 
@@ -188,7 +188,7 @@ disable_service() {
 reload_units() {
   case $INIT in
     systemd) systemctl daemon-reload ;;
-    # It looks at the time of a script only, and one that undo brought back is old.
+    # OpenRC checks only a script's modification time, and a restored script is older.
     openrc) if have rc-update; then rc-update -u >/dev/null 2>&1 || true; fi ;;
   esac
 }

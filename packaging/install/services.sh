@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
-# What the names and addresses of services need: some programs, and with systemd units that do their work while no
-# agent runs. A host that lacks them runs containers all the same.
+# Installs the programs for service networking, and the systemd units that keep it working without the agent. A host can
+# still run containers without them.
 
 ADDRESS_UNIT=$(dirname "$UNIT")/skep-address.service
 RULES_UNIT=$(dirname "$UNIT")/skep-rules.service
@@ -12,22 +12,22 @@ IMPATIENT_APT='-o Acquire::Retries=0 -o Acquire::http::Timeout=10 -o Acquire::ht
 STATIC_BUSYBOX=$ROOT/usr/local/bin/busybox.static
 STEPS_LOSS='setup steps, downloads and callbacks will not work'
 
-# The agent keeps there what it needs for services.
+# Where the agent keeps its service networking files.
 network_folder() { printf '%s/network' "$(data_folder)"; }
 
-# wants_services: this host will have them. On a loopback address no other host could reach it.
+# wants_services: whether this host uses service networking. Other hosts could not reach it on a loopback address.
 wants_services() {
   if ! runs_containers || [ "${ENGINE:-docker}" != docker ]; then return 1; fi
   case ${ADDRESS:-$(setting address 127.0.0.1)} in 127.* | *:*) has_mesh || return 1 ;; esac
   ! sed 's/#.*//' "$CONFIG" 2>/dev/null | grep -qE '(^|[^A-Za-z])services:[[:space:]]*false'
 }
 
-# Does not end the installation when it fails: the host may have no network.
+# A failure does not stop the installation, since the host may be offline.
 service_packages() {
   if ! wants_services; then return 0; fi
   try_packages 'service networking will not work' \
     nft:nftables dnsmasq:dnsmasq-base conntrack:conntrack ip:iproute2 iptables:iptables
-  # These two bring services of their own, which Skep does not use. One that was here before is the admin's.
+  # These packages include services that Skep does not use. A service that was already installed is left alone.
   for daemon in haproxy keepalived; do
     if [ -z "${DRY_RUN:-}" ] && ! have $daemon; then made package-service $daemon; fi
   done
@@ -38,7 +38,7 @@ service_packages() {
   haproxy_note
 }
 
-# Ubuntu 22.04 brings 2.4, which lacks words of Skep's configuration.
+# Ubuntu 22.04 ships 2.4, which does not support some directives in Skep's configuration.
 haproxy_note() {
   found=$(haproxy -v 2>/dev/null | awk 'NR == 1 { print $3 }')
   case $found in
@@ -101,7 +101,7 @@ disable_package_service() {
   forget package-service "$1"
 }
 
-# try_packages LOSS COMMAND:PACKAGE...: installs those whose command is missing, or says what is lost without them.
+# try_packages LOSS COMMAND:PACKAGE...: installs the packages for missing commands, or reports what will not work.
 try_packages() {
   loss=$1
   shift
@@ -177,7 +177,7 @@ remove_services() {
   quietly sh "${script%/*}/etc-hosts.sh" "$ROOT/etc/hosts" || note "could not remove service names from /etc/hosts: $(tail -n 1 "$WORK/step.log")"
 }
 
-# end_started PATTERN: ends the programs that the agent has started with such an argument.
+# end_started PATTERN: stops the agent's subprocesses that have a matching argument.
 end_started() {
   grep -lz -e "$1" /proc/[0-9]*/cmdline 2>/dev/null | cut -d / -f 3 |
     while read -r pid; do end_process "$pid" 5; done
@@ -226,7 +226,7 @@ remove_mirror_tunnel() {
   end_started '^/run/skep/mirror/master[.]sock,'
 }
 
-# A keepalived that ends hands its addresses to the other hosts.
+# When keepalived stops, it hands its addresses over to the other hosts.
 remove_addresses() {
   if [ "$INIT" = systemd ] && [ -e "$ADDRESS_UNIT" ] && change "stop and remove $ADDRESS_UNIT"; then
     systemctl stop skep-address.service >/dev/null 2>&1 || true

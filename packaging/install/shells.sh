@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
-# Installs the completion for bash, zsh and fish, and the manual page. Skep works without them, so a place that is
-# read-only or has somebody else's file is left out.
+# Installs the bash, zsh and fish completions and the man page. They are optional, so read-only locations and files from
+# other sources are skipped.
 
 SHARE=$ROOT/usr/local/share
 SHELL_FILES='bash-completion/completions/skep zsh/site-functions/_skep fish/vendor_completions.d/skep.fish man/man1/skep.1'

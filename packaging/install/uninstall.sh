@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
-# Removes what install.sh installed, and this cluster's containers on this host. It looks for each part anew, so it
-# can be repeated after a failure. With --purge it also removes packages, but only those that nothing else uses.
+# Removes what install.sh installed, and this cluster's containers on this host. It can be rerun after a failure. With
+# --purge, it also removes the packages that nothing else uses.
 
 uninstall_skep() {
   STEPS=5
@@ -50,7 +50,7 @@ cluster_id() {
 
 ENGINE_DEADLINE=300
 
-# An engine that hangs must not hold the removal for ever.
+# A hung engine must not block the removal indefinitely.
 run_engine() { timeout "$ENGINE_DEADLINE" "$ENGINE" "$@"; }
 
 # This cluster's containers on this host.
@@ -79,7 +79,7 @@ announce_removal() {
   announce_volumes
 }
 
-# Of a cluster that has other cells: what runs here is replaced there first.
+# If the cluster has other hosts, moves this host's workloads to them first.
 drain_cell() {
   step 'Draining this host' 12
   cells=$(skep cells -o name 2>/dev/null | wc -l) || cells=0
@@ -129,7 +129,7 @@ remove_containers() {
         fail "$ENGINE failed to remove container $container" "$retry" "$WORK/step.log"
     done
   fi
-  # Set up again, the cluster goes on with the LRP hello: its image stays as long as its data.
+  # A reinstalled cluster still has the hello service, so keep its image as long as the data.
   if [ -n "$PURGE" ] && [ -n "$(all_made demo-image)" ] && change "remove the image $DEMO_IMAGE"; then remove_demo_image; fi
   step_ok "$(printf '%s' "$ids" | grep -c . || true) containers"
 }
@@ -164,7 +164,7 @@ remove_service() {
 remove_program() {
   step 'Removing installed releases' 12
   if change "remove $OPT and $RELEASES"; then
-    # The only install.sh that is left, where it was this release's: with --purge it takes the rest away.
+    # Keep a copy of this release's install.sh, so that --purge can be run later.
     if [ -z "$PURGE" ] && is_installed_release; then
       write_file "$SELF" "$STATE/install.sh"
       AGAIN="sh $STATE/install.sh"
@@ -212,19 +212,19 @@ remove_debian_packages() {
   if [ -z "$DRY_RUN" ]; then forget_everything; fi
 }
 
-# Also what a run that was killed had fetched for its build.
+# Includes the build packages of a run that was killed.
 our_packages() {
   for name in $(all_made package) $(all_made build-package); do
     if is_installed "$name"; then printf '%s ' "$name"; fi
   done
 }
 
-# Nothing in it but what came with the demo, which is gone by now.
+# Whether the engine is empty now that the demo has been removed.
 engine_is_empty() {
   docker_answers && [ -z "$(docker ps -aq)$(docker volume ls -q)$(docker image ls -q)" ]
 }
 
-# The one that this script started for want of systemd.
+# Stops the dockerd that this script started on a host without systemd.
 stop_our_dockerd() {
   if [ ! -e "$DOCKERD_PID" ]; then return 0; fi
   pid=$(cat "$DOCKERD_PID")
@@ -237,7 +237,7 @@ dockerd_farewell() {
   echo "The dockerd started by install.sh is still running (log: $DOCKERD_LOG). To stop it: kill \$(cat $DOCKERD_PID)"
 }
 
-# Other servers keep the name of a host that is gone. A lone host took its cluster along.
+# The remaining servers still list a removed host. A single host has no remaining cluster.
 name_farewell() {
   if [ -z "$HOST_NAME" ] || [ "$ROLE" = cli ] || { [ "$cells" = 1 ] && [ -z "$JOIN" ]; }; then return 0; fi
   echo "If the cluster is still running on other hosts, release the name $HOST_NAME before reusing it. On a server:"

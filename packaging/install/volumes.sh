@@ -24,7 +24,7 @@ marked_below() {
   done
 }
 
-# The folder of each set of data, one in each line.
+# Prints the directory of each volume copy, one per line.
 volume_sets() {
   printf '%s\n' "$VOLUME_ROOTS" | while IFS= read -r root; do
     for label in "$root"/*/set.json; do
@@ -89,7 +89,8 @@ remove_but_volumes() {
   rmdir "$1" 2>/dev/null || true
 }
 
-# leads_to_volumes PATH: it holds sets, or it is the note by which the next removal finds those in another place.
+# leads_to_volumes PATH: whether it contains volume copies, or is the file that records their location for the next
+# removal.
 leads_to_volumes() {
   if [ "${1##*/}" = volume-folder ]; then
     [ "$VOLUMES" != "$USUAL_VOLUMES" ]

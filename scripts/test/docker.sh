@@ -3,7 +3,7 @@
 
 docker_answers() { timeout 20 docker version >/dev/null 2>&1; }
 
-# Root in an ordinary container may not do what Docker and the hosts of tests need.
+# Root in an unprivileged container cannot run Docker or test hosts.
 has_full_root() {
   [ "$(id -u)" = 0 ] && unshare --mount --net --pid --fork mount -t proc proc /proc 2>/dev/null
 }
@@ -53,7 +53,7 @@ stop_dockerd() {
   stop 20 "$dockerd"
   stop 5 "-$dockerd"
   dockerd=
-  # What is still mounted below our folder, innermost first.
+  # Unmount everything under our directory, innermost first.
   awk -v under="$work/" 'index($5, under) == 1 { print $5 }' /proc/self/mountinfo | sort -r |
     while IFS= read -r mount; do umount -l "$mount" 2>/dev/null || true; done
   if [ -e "$work/bridge-is-ours" ] && command -v ip >/dev/null; then ip link del docker0 2>/dev/null || true; fi

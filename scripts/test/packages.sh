@@ -18,7 +18,7 @@ programs="$basic_programs wg:wireguard-tools wireguard-go shellcheck docker-regi
   nft:nftables dnsmasq:dnsmasq-base conntrack musl-gcc:musl-tools ebtables haproxy keepalived rsync mkfs.xfs:xfsprogs
   restic promtool:prometheus python3 curl ssh:openssh-client sshd:openssh-server sudo zsh fish psql:postgresql-client"
 
-# A busybox counts only if it is static, because images are made of it.
+# BusyBox must be statically linked, because test images are built from it.
 has_program() {
   path=$(command -v "$1") || return 1
   [ "$1" != busybox ] || ! ldd "$(readlink -f "$path")" >/dev/null 2>&1

@@ -1,14 +1,13 @@
 #!/bin/bash
-# Does a new commit keep what a released one promised?
+# Checks that a new commit is compatible with a released one.
 #
 #     check.sh OLD NEW        two checkouts; the same one twice must pass
 #
-# Founds a cluster with OLD (TLS; a server with a cell, and a cell apart), stores one of each kind of thing, and reads
-# it by HTTP and by the command line. Then, on the same data: NEW's cell at OLD's server, NEW's server, OLD's server
-# again. Each time every record is there, no container was started anew, and OLD's command line and a program written
-# against OLD's HTTP API are answered as OLD answered them: the same exit status, the same JSON. More fields in an answer
-# are no fault; a field that is gone, or has another type or value, is. Words for people may change; names, logs and the
-# output of `exec` may not.
+# Creates a TLS cluster with OLD (a server with a cell, and a separate cell), stores one resource of each kind, and
+# reads them through HTTP and the CLI. It then upgrades the cell, upgrades the server, and rolls the server back. After
+# each step, every record must exist, no container may have restarted, and OLD's CLI and API client must get the same
+# exit status and JSON. New fields and reworded messages are allowed. Missing or changed fields, names, logs and `exec`
+# output are not.
 #
 # Wants: root, Debian or Ubuntu, npm. It installs what is missing, starts a Docker daemon of its own when none answers, and
 # runs `npm ci` in a checkout that has no node_modules.
@@ -209,7 +208,7 @@ if (does === 'write') {
 writeFileSync(out, JSON.stringify(answers, null, 1));
 JS
 
-# What was answered before and after: a line for each difference that breaks who relied on it.
+# Compares the responses before and after, and prints a line for each breaking difference.
 cat >"$WORK/compare.mjs" <<'JS'
 import { readFileSync } from 'node:fs';
 const [, , name, before, after] = process.argv;

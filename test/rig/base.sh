@@ -20,7 +20,7 @@ cached_packages() {
 
 in_base() { env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive chroot "$tree" "$@"; }
 
-# The file notes the list, so that a base of an older checkout gets what it lacks.
+# The list is recorded, so that a base system from an older checkout gets the missing packages.
 cache_packages() {
   # shellcheck disable=SC2046 # a list of names
   in_base apt-get install -y --download-only --no-install-recommends $(cached_packages) &&

@@ -119,7 +119,8 @@ thaw_containers() {
 }
 is_frozen() { ! grep -qxE '0|THAWED' "$(freezer_of "$1")"; }
 
-# All hosts together get as much processor time as so many busy processes. A kernel without that controller has no file.
+# Gives the hosts the combined CPU share of this many busy processes. The file is missing if the kernel lacks the
+# controller.
 weigh_hosts() { # PROCESSES [HOST]
   local file=$cgroups/cpu/$RIG/${2:-.}/cpu.shares one=1024
   if is_v2; then file=$cgroups/$RIG/${2:-.}/cpu.weight one=100; fi

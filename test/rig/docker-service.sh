@@ -37,7 +37,7 @@ start() {
       set -- containerd --config /run/containerd/config.toml
       ;;
     *)
-      # In a small pid namespace a stale pid file nearly always names somebody who lives.
+      # In a small PID namespace, a stale PID file nearly always matches a live process.
       rm -f /run/docker.pid
       set -- dockerd -H unix:///run/docker.sock --containerd=/run/containerd/containerd.sock
       ;;
@@ -55,7 +55,7 @@ case $action in
   stop)
     if alive; then
       kill -s TERM "$pid"
-      # A start right after this would take a process that is still dying for a running one.
+      # An immediate start would mistake a process that is still exiting for a running one.
       within 30 dead || { kill -s KILL "$pid" && within 30 dead; }
     fi
     ;;

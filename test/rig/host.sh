@@ -46,7 +46,7 @@ address_of() { cat "$(dir_of "$1")/address"; }
 kind_of() { cat "$(dir_of "$1")/kind"; }
 has_systemd() { [ "$(kind_of "$1")" = systemd ]; }
 
-# One change at a time; the lock is not handed down to what runs on (9>&-).
+# Allows one change at a time. Background processes must not inherit the lock (9>&-).
 lock() {
   mkdir -p "$RIG_DIR"
   exec 9>"$RIG_DIR/lock"
@@ -64,7 +64,7 @@ within() {
 }
 fails() { ! "$@" >/dev/null 2>&1; }
 
-# A pid file holds "PID STARTTIME", so that a pid that went to somebody else is never touched.
+# A PID file holds "PID STARTTIME", so that a reused PID is never signalled.
 start_time() {
   local stat fields
   stat=$(cat "/proc/$1/stat" 2>/dev/null) || return 1
@@ -93,8 +93,8 @@ switch_up() {
   on_switch link add br0 type bridge stp_state 0 forward_delay 0
   on_switch addr add "$RIG_NET.1/24" dev br0
   on_switch link set br0 up
-  # Frames that cross the bridge are not filtered by iptables. Where the machine has no such filter, fine. Where
-  # it is a module, it must be there now: a host's Docker would load it later, switched on.
+  # Keep iptables from filtering bridged frames. If the filter is a module, load it now, or a host's Docker would later
+  # load it with filtering enabled.
   modprobe -q br_netfilter 2>/dev/null
   # shellcheck disable=SC2016 # the inner shell's variables
   ip netns exec "$switch" sh -c '
@@ -103,8 +103,8 @@ switch_up() {
     echo 1 >ip_forward
     echo 0 >icmp_ratelimit
     for name in all default br0; do echo 0 >"conf/$name/send_redirects"; done' 2>/dev/null
-  # Outside addresses are refused at once, and so is a question to the resolver, so that nothing in a host waits for
-  # them; the route leads back here.
+  # Reject external addresses and DNS queries immediately, so that nothing on a host waits for them. The route leads
+  # back to the switch.
   on_switch route add default dev br0 metric 9999
   ip netns exec "$switch" iptables -A FORWARD -i br0 -o br0 -p tcp -j REJECT --reject-with tcp-reset
   ip netns exec "$switch" iptables -A FORWARD -i br0 -o br0 -j REJECT
@@ -313,7 +313,7 @@ mount_root() { # FOLDER ROOT LOWER
   mount --bind "$2/proc/sys/net" "$2/proc/sys/net"
   mount -o remount,bind,ro "$2/proc/sys"
   [ ! -e "$2/proc/sysrq-trigger" ] || read_only "$2/proc/sysrq-trigger" "$2/proc/sysrq-trigger"
-  # A new one at every boot, as on hardware.
+  # Each boot gets a new ID, as on real hardware.
   cat /proc/sys/kernel/random/uuid >"$1/boot_id"
   read_only "$1/boot_id" "$2/proc/sys/kernel/random/boot_id"
   mount -t sysfs -o ro sysfs "$2/sys"
@@ -419,7 +419,7 @@ serve() {
   fi
   for hook in /etc/rig-boot.d/*; do
     [ -x "$hook" ] || continue
-    # Not with the environment of whoever switched the host on.
+    # Do not inherit the environment of the process that started the host.
     setsid env -i "PATH=$PATH" HOME=/root LANG=C.UTF-8 "$hook" </dev/null >>"/var/log/$(basename "$hook").log" 2>&1 &
   done
   touch /run/rig-booted

@@ -59,7 +59,7 @@ table ip nat {
 END
 }
 
-# Most routers keep the source port. Others take a new one for each peer, and two of those never meet.
+# Most routers preserve the source port. Others pick a new one for each peer, and two of those cannot connect directly.
 translate() { # HOST
   local ports=
   [ "$(line_of "$1")" != random-nat ] || ports=fully-random

@@ -106,7 +106,7 @@ up() {
   check
   lock
   mkdir -p "$RIG_DIR/program"
-  # scripts/sweep.sh takes the hosts down when the run of tests that made them ends too early.
+  # Lets scripts/sweep.sh remove the hosts if their test run is interrupted.
   [ -f "$RIG_DIR/run" ] || echo "${TMPDIR:-}" >"$RIG_DIR/run"
   for name in host.sh cgroups.sh line.sh engine.sh delay.py docker-service.sh; do
     [ -f "$RIG_DIR/program/$name" ] || cp "$here/$name" "$RIG_DIR/program/$name"

@@ -23,7 +23,7 @@ for name in bin sbin lib lib64; do ln -s "usr/$name" "$work/root/$name"; done
 for package in "$work"/apt/archives/*.deb; do
   dpkg-deb --fsys-tarfile "$package" | tar -x -C "$work/root" --keep-directory-symlink --exclude=./usr/share/{doc,man,locale}
 done
-# What the scripts of the packages would have done.
+# Do the work of the packages' installation scripts.
 for name in ip{,6}tables{,-save,-restore}; do ln -sf xtables-nft-multi "$work/root/usr/sbin/$name"; done
 echo "$suite $*" >"$work/root/.packages"
 mv "$work/root" "$root"

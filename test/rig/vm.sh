@@ -65,7 +65,7 @@ install_packages() { # ARCHIVE
   printf 'MODULES=list\nBUSYBOX=n\nRESUME=none\nFSTYPE=ext4\n' >"$tree/etc/initramfs-tools/conf.d/rig"
   echo '/dev/vda / ext4 errors=remount-ro 0 1' >"$tree/etc/fstab"
   in_tree apt-get update
-  # Since Debian 13 Docker's client is a package of its own.
+  # Since Debian 13, Docker's client is a separate package.
   [ "$VM_SUITE" != bookworm ] || client=
   # shellcheck disable=SC2086 # lists of words
   in_tree apt-get -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io install $system_packages $skep_packages $client

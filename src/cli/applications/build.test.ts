@@ -273,7 +273,8 @@ test('SIGTERM ends the children of the build command too', async () => {
   const read = (path: string): string => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '');
   await expect.poll(() => read(at('pid'))).toMatch(/\n/);
   const command = `/proc/${read(at('pid')).trim()}/cmdline`;
-  expect(read(command)).not.toBe('');
+  // The file is briefly empty while the child calls exec.
+  await expect.poll(() => read(command)).toMatch(/^\/bin\/sleep/);
   run.signal('SIGTERM');
   await expect.poll(() => read(command)).toBe('');
   expect(await run.code).toBe(143);

@@ -195,7 +195,7 @@ const operations: Record<string, Operation> = {
     inSidecar: never,
   },
   'a new home of another volume': {
-    covers: 'moveVolume takeOverVolume restoreVolume restoreAppData useVolumeSet volume-jobs',
+    covers: 'moveVolume moveApplication takeOverVolume restoreVolume restoreAppData useVolumeSet volume-jobs',
     first: withConf,
     run: moveVolume,
     outcomes: outsideVolumes,
@@ -247,7 +247,7 @@ describe.each(Object.entries(operations))('%s', (_name, operation) => {
 const harmless = `
   desireLrp stopRestart plan stopRebalance desireTask cancelTask deleteTask callbacks upsertDomain updateSettings
   setVolumeBackup removeVolumeBackup startVolumeBackup listVolumeBackups createVolume cancelVolumeJob
-  listVolumeFiles planVolumeRestore planAppRestore checkRequest
+  listVolumeFiles planVolumeRestore planAppRestore checkRequest planFailoverDrill startFailoverDrill
   setStandby removeStandby removeFailover setLrpStandby recoverKeptData removeKeptData
   planApplication planStandby planRehearsal startRehearsal endRehearsal planDrill startDrill setDrill rehearsals
   pauseSchedule resumeSchedule removeSchedule surveyEngines removeSecret scanGitHost planFollow removeFollow

@@ -28,5 +28,5 @@ give_up() {
 # shellcheck source=/dev/null
 . "$(dirname "$0")/../../../scripts/test/packages.sh"
 apt_install "$missing"
-# Since Debian 13 the client is a package of its own.
+# Since Debian 13, the client is a separate package.
 command -v docker >/dev/null || apt_install docker-cli
