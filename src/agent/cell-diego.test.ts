@@ -1,4 +1,4 @@
-/** Behaviours that Diego's tests verify of its agent, on a cell in memory: scripts/conformance. */
+/** The agent behaviours that Diego's tests cover, run against an in-memory cell. See scripts/conformance. */
 import { expect, test } from 'vitest';
 import { type CellWorld, cellWorld } from '../../test/kit/cells/cell-world.ts';
 import type { ImageScript } from '../../test/kit/cells/fake-container.ts';
@@ -24,12 +24,12 @@ const crashed = (world: CellWorld, count = 1): Promise<void> =>
 const envOf = (world: CellWorld): Record<string, string> =>
   Object.fromEntries((world.runtime.running()[0]?.spec.env ?? []).map(({ name, value }) => [name, value]));
 
-/** Answers 200 until this long after its start. */
+/** An image that responds with 200 for `ms` after it starts. */
 const answersFor = (ms: number): ImageScript => ({
   answers: (_port, since) => (since < ms ? 200 : undefined),
 });
 
-test('[diego 179] an instance is told its index and its guid', async () => {
+test('[diego 179] an instance gets its index and GUID in its environment', async () => {
   const world = await webOf({});
   await world.until(() => world.runtime.running().length === 1);
   const { instanceGuid } = web(world);
@@ -37,7 +37,7 @@ test('[diego 179] an instance is told its index and its guid', async () => {
   await world.stopAgent();
 });
 
-test('[diego 180, 183] what an instance is told of its address and ports is what its record says', async () => {
+test("[diego 180, 183] an instance's address and port variables match its record", async () => {
   const world = await webOf({}, { ports: [8080, 9090] });
   await world.until(() => web(world).state === 'RUNNING');
   const { netInfo } = web(world);
@@ -53,7 +53,7 @@ test('[diego 180, 183] what an instance is told of its address and ports is what
   await world.stopAgent();
 });
 
-test('[diego 181, 184] without service addresses, no variable tells an inner address, of whichever kind', async () => {
+test('[diego 181, 184] sets no internal address variables without service networking', async () => {
   const world = await webOf({});
   await world.until(() => world.runtime.running().length === 1);
   expect(Object.keys(envOf(world)).filter((name) => name.includes('INTERNAL'))).toEqual([]);
@@ -77,14 +77,14 @@ test.each([
   await world.stopAgent();
 });
 
-test('[diego 210] exit 1 is recorded in just these words', async () => {
+test("[diego 210] records exit 1 with Diego's exact wording", async () => {
   const world = await webOf({ exits: { afterMs: 1_000, code: 1 } });
   await crashed(world);
   expect(web(world).crashReason).toBe('Exited with status 1');
   await world.stopAgent();
 });
 
-test('[diego 132, 208] a check that passes makes it RUNNING; when it fails later the container is stopped', async () => {
+test('[diego 132, 208] a passing check marks the instance RUNNING, and a later failure stops it', async () => {
   const world = await webOf(answersFor(20_000), { checks: [http] });
   await world.until(() => web(world).state === 'RUNNING');
   await crashed(world);
@@ -93,7 +93,7 @@ test('[diego 132, 208] a check that passes makes it RUNNING; when it fails later
   await world.stopAgent();
 });
 
-test('[diego 208] a check that never passes leaves it CLAIMED, without a start timeout for ever', async () => {
+test('[diego 208] without a start timeout, an instance whose check never passes stays CLAIMED', async () => {
   const world = await webOf({}, { checks: [http], startTimeoutMs: 0 });
   await world.clock.advance(3_600_000);
   expect(web(world)).toMatchObject({ state: 'CLAIMED', crashCount: 0 });
@@ -114,7 +114,7 @@ test('[diego 134, 135] an instance that never gets healthy ends up CRASHED', asy
   await world.stopAgent();
 });
 
-test('[diego 149, 152] two checks of a dead port are both in the reason', async () => {
+test('[diego 149, 152] the crash reason includes both failed checks of a closed port', async () => {
   const world = await webOf({}, { checks: [tcp, http], startTimeoutMs: 3_000 });
   await crashed(world);
   const reason = web(world).crashReason ?? '';
@@ -150,7 +150,7 @@ test.each([
   await world.stopAgent();
 });
 
-test('[diego 155] healthy once every check has passed; then any one that fails ends it', async () => {
+test('[diego 155] an instance is healthy once all checks pass, and crashes if any later fails', async () => {
   const answers = (port: number, since: number) => {
     const isUp = port === 8080 ? since < 90_000 : since >= 7_000;
     return isUp ? 200 : undefined;
@@ -164,7 +164,7 @@ test('[diego 155] healthy once every check has passed; then any one that fails e
   await world.stopAgent();
 });
 
-test('[diego 162] of eighty checks that are due at most 64 run at once', async () => {
+test('[diego 162] runs at most 64 of 80 due checks concurrently', async () => {
   const clock = virtualClock();
   const answers: (() => void)[] = [];
   let running = 0;
@@ -203,7 +203,7 @@ test('[diego 162] of eighty checks that are due at most 64 run at once', async (
   for (const monitor of monitors) monitor.stop();
 });
 
-test('[diego 214] a container that vanishes is a crash, and what it held is free again', async () => {
+test('[diego 214] treats a vanished container as a crash and releases its resources', async () => {
   const world = await webOf({}, { ports: [8080] });
   await world.until(() => web(world).state === 'RUNNING');
   world.runtime.vanish(world.runtime.running()[0]?.id ?? '');
@@ -214,7 +214,7 @@ test('[diego 214] a container that vanishes is a crash, and what it held is free
   await world.stopAgent();
 });
 
-test('[diego 217] a listing that is older than a container says nothing about it', async () => {
+test('[diego 217] a listing that predates a container does not mark it as crashed', async () => {
   const world = await cellWorld();
   await world.clock.advance(1_000);
   const list = world.runtime.list.bind(world.runtime);
@@ -237,7 +237,7 @@ test('[diego 217] a listing that is older than a container says nothing about it
   await world.stopAgent();
 });
 
-test('[diego 13, 14] a result of just the limit comes back whole, with its last newline', async () => {
+test('[diego 13, 14] returns a result of exactly the size limit, including its trailing newline', async () => {
   const content = `${'x'.repeat(51_199)}\n`;
   const images = { job: { exits: { afterMs: 10, code: 0 }, files: { '/out': content } } };
   const world = await cellWorld({ images });
@@ -247,7 +247,7 @@ test('[diego 13, 14] a result of just the limit comes back whole, with its last 
   await world.stopAgent();
 });
 
-test.each([0, 3, 137])('[diego 193] out of memory is named with exit status %i too', async (code) => {
+test.each([0, 3, 137])('[diego 193] reports out of memory with exit status %i', async (code) => {
   const world = await cellWorld({ images: { job: { exits: { afterMs: 10, code, oom: true } } } });
   world.servers.task({ guid: 'job', image: 'job' });
   await world.until(() => world.servers.taskOf('job').state === 'COMPLETED');

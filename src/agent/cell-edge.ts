@@ -1,4 +1,4 @@
-/** Brings the newest list of routes to the proxy of this host, and its metrics to all servers. */
+/** Passes the latest route list to this host's proxy, and reports the proxy's metrics to all servers. */
 import {
   type EdgeMessage,
   isNewerList,
@@ -32,9 +32,12 @@ interface Options {
 export function followEdge(links: EdgeLinks, { edge, addresses, clock, signal }: Options): void {
   if (edge === undefined) return;
   let newest: EdgeMessage | undefined;
-  /** The list that the proxy has tried last. Lists may come faster than it loads them, and a command waits only for its own. */
+  /**
+   * The list that the proxy last tried to load. Lists may arrive faster than it loads them, and a command waits only
+   * for its own change.
+   */
   let tried: ListMark | undefined;
-  /** The list that the proxy has got last. `newest` has the same content. */
+  /** The list last passed to the proxy. `newest` has the same content. */
   let shared: ListMark | undefined;
   let timer: Timer | undefined;
   let isAsking = false;
@@ -86,7 +89,7 @@ export function followEdge(links: EdgeLinks, { edge, addresses, clock, signal }:
   void report();
 }
 
-/** A route without requests counts 0, so that Prometheus sees its first ones as a rise. */
+/** Idle routes are recorded as 0, so that Prometheus sees their first requests as an increase. */
 export function countRoutes(metrics: Metrics, counts: readonly RouteCount[]): void {
   for (const { route, requests, errors, latencyMs } of counts) {
     metrics.count('skep_route_requests_total', { route }, requests);

@@ -1,4 +1,4 @@
-/** A cell on a fake engine, as its metrics tell it. */
+/** Tests the metrics of a cell with a fake engine. */
 
 import { expect, onTestFinished, test } from 'vitest';
 import { cellWorld } from '../../test/kit/cells/cell-world.ts';
@@ -21,7 +21,7 @@ const textOf = async (metrics: ReturnType<typeof metricRegistry>): Promise<strin
   return text.split('\n');
 };
 
-test('engine and servers that are there or not, without a single instance', async () => {
+test('reports engine and server availability on a cell without instances', async () => {
   const clock = virtualClock();
   const metrics = metricRegistry(new Set(['cell']));
   const engine = fakeRuntime({ clock });
@@ -68,7 +68,7 @@ test('engine and servers that are there or not, without a single instance', asyn
   expect(told).toContainEqual(expect.stringMatching(/^skep_cell_engine_failures_total\{call="info"\} [1-9]/));
 });
 
-test('the engine behind it is the same: results, errors, and methods that are not timed', async () => {
+test('meteredRuntime passes through results, errors and untimed methods', async () => {
   const clock = virtualClock();
   const metrics = metricRegistry(new Set(['cell']));
   const { signal } = new AbortController();
@@ -81,7 +81,7 @@ test('the engine behind it is the same: results, errors, and methods that are no
   expect(told.join()).not.toContain('readFile');
 });
 
-test('[diego 146, 342] what an instance takes is missing from the capacity until it is gone, and a kill is counted', async () => {
+test('[diego 146, 342] subtracts an instance from the capacity until it is gone, and counts kills', async () => {
   const metrics = metricRegistry(new Set(['cell']));
   const config = { capacity: { memoryMb: 16, diskMb: 5, containers: 7 } };
   const world = await cellWorld({ metrics, config, images: { app: { ignoresSigterm: true } } });

@@ -21,7 +21,7 @@ interface MeteredOptions {
   readonly clock: Clock;
 }
 
-/** The name of each call in the metrics. Streams are not measured, because their length says nothing. */
+/** The metric label for each timed call. Streams are not timed, because their duration is meaningless. */
 const timedCalls: ReadonlyMap<PropertyKey, string> = new Map<keyof Runtime, string>([
   ['info', 'info'],
   ['list', 'list'],

@@ -1,4 +1,4 @@
-/** What a cell does with the router of its host. The engine, the servers and the router are in memory. */
+/** Tests a cell's use of its host's router, with an in-memory engine, servers and router. */
 import { expect, test, vi } from 'vitest';
 import { type CellWorldOptions, cellWorld } from '../../test/kit/cells/cell-world.ts';
 import { fakeRouter } from '../../test/kit/networking/fake-router.ts';
@@ -18,7 +18,7 @@ async function routedWorld(options: CellWorldOptions = {}) {
       for (const index of indexes) world.servers.claim(guid, index);
       await world.until(() => indexes.every((one) => world.servers.actual(guid, one).state === 'RUNNING'));
     },
-    /** The exposed ports in the record, `80/tcp`, with their ports of the host. */
+    /** The record's exposed ports, such as `80/tcp`, with their host ports. */
     exposed: (guid: string, index = 0) =>
       (world.servers.actual(guid, index).netInfo?.exposed ?? []).map(
         ({ containerPort, hostPort, protocol }) => [`${containerPort}/${protocol}`, hostPort] as const,
@@ -32,7 +32,7 @@ const service = {
   publish: [{ hostPort: 443, containerPort: 8443, protocol: 'tcp' as const }],
 };
 
-test('an instance gets a place, and the ports that others reach it at', async () => {
+test('an instance gets a network address and host ports for its exposed ports', async () => {
   const { router, runtime, servers, run, exposed, stopAgent } = await routedWorld({
     images: { app: { exposes: [tcp(80), tcp(9000), { port: 53, protocol: 'udp' }] } },
   });
@@ -70,7 +70,7 @@ test('an instance gets a place, and the ports that others reach it at', async ()
   await stopAgent();
 });
 
-test('[diego 181-183] instances and tasks find the address of their place in CF_INSTANCE_INTERNAL_IP', async () => {
+test('[diego 181-183] instances and tasks get their address in CF_INSTANCE_INTERNAL_IP', async () => {
   const { runtime, servers, run, until, stopAgent } = await routedWorld();
   servers.desire({ guid: 'web', image: 'app' });
   await run('web', 0);
@@ -83,7 +83,7 @@ test('[diego 181-183] instances and tasks find the address of their place in CF_
   await stopAgent();
 });
 
-test('a task that is like a service has its network rules', async () => {
+test("a task based on a service gets that service's network rules", async () => {
   const { router, servers, until, stopAgent } = await routedWorld();
   const rules = { egress: [], mayReach: ['bank'] };
   servers.task({ guid: 'job', domain: 'shop', image: 'app', service: rules });
@@ -92,7 +92,7 @@ test('a task that is like a service has its network rules', async () => {
   await stopAgent();
 });
 
-test('the router hears of a container before it exists, once, and again when it has ended', async () => {
+test('notifies the router once before creating a container, and again when it ends', async () => {
   const { router, runtime, servers, until, stopAgent } = await routedWorld({
     images: { app: { createMs: 500, startMs: 500 } },
   });
@@ -111,7 +111,7 @@ test('the router hears of a container before it exists, once, and again when it 
   await stopAgent();
 });
 
-test('a container that could not be created is gone for the router too', async () => {
+test('removes a container from the router if its creation fails', async () => {
   const createError = new SkepError('InvalidRequest', 'no such runtime');
   const { router, servers, until, stopAgent } = await routedWorld({ images: { app: { createError } } });
   servers.desire({ guid: 'web', image: 'app' });
@@ -121,7 +121,7 @@ test('a container that could not be created is gone for the router too', async (
   await stopAgent();
 });
 
-test('a task gets a place of its application, and no ports', async () => {
+test("a task gets an address in its application's network, and no ports", async () => {
   const { router, runtime, servers, until, stopAgent } = await routedWorld({
     images: { job: { startMs: 300, exposes: [tcp(80)], exits: { afterMs: 2_000, code: 0 } } },
   });
@@ -137,7 +137,7 @@ test('a task gets a place of its application, and no ports', async () => {
   await stopAgent();
 });
 
-test('a new agent tells nothing before it knows its containers and what they may do', async () => {
+test('a new agent does not update the router until it knows its containers and their rules', async () => {
   const { router, world, servers, clock, run, exposed } = await routedWorld({
     images: { app: { exposes: [tcp(80)] } },
   });
@@ -157,7 +157,7 @@ test('a new agent tells nothing before it knows its containers and what they may
   await world.stopAgent();
 });
 
-test('a container that no server assigns any more stays limited under a new agent', async () => {
+test('an unassigned container keeps its egress restriction after an agent restart', async () => {
   const { router, world, servers, run } = await routedWorld();
   servers.desire({ guid: 'web', image: 'app', service: { egress: [] } });
   await run('web', 0);
@@ -170,7 +170,7 @@ test('a container that no server assigns any more stays limited under a new agen
   await world.stopAgent();
 });
 
-test('a port that is published later leads to the running instance, also after a restart of the agent', async () => {
+test('a port published later reaches the running instance, even after an agent restart', async () => {
   const { router, world, servers, runtime, run, exposed } = await routedWorld();
   servers.desire({ guid: 'web', image: 'app', expose: [tcp(80)] });
   await run('web', 0, 1);
@@ -204,7 +204,7 @@ test('exposed ports that a server of an older release has dropped are reported a
   await world.stopAgent();
 });
 
-test('an instance that must stop may finish first; one that is broken may not', async () => {
+test('drains a retiring instance before stopping it, but not an unhealthy one', async () => {
   const { router, servers, runtime, run, until, clock, stopAgent } = await routedWorld({
     images: { app: { answers: (_, sinceMs) => (sinceMs < 60_000 ? 200 : undefined) } },
   });
@@ -236,7 +236,7 @@ test.each([
   // An older server would disconnect.
   ['scaled', false, 'not asked'],
 ] as const)(
-  'the cell asks for open requests (%s; servers know how: %s)',
+  'checks for open requests when possible (reason: %s, server support: %s)',
   async (code, knowsRequests, heard) => {
     const { router, servers, runtime, run, until, world, stopAgent } = await routedWorld();
     servers.knowsRequests = knowsRequests;
@@ -253,7 +253,7 @@ test.each([
   },
 );
 
-test('a router that fails to wait for connections stops no instance from ending', async () => {
+test('stops an instance even if connection draining fails', async () => {
   const { router, servers, runtime, run, until, log, stopAgent } = await routedWorld();
   router.finishing = () => Promise.reject(new Error('conntrack is missing'));
   servers.desire({ guid: 'web', image: 'app' });
@@ -264,7 +264,7 @@ test('a router that fails to wait for connections stops no instance from ending'
   await stopAgent();
 });
 
-test('while the router is off, containers go where the engine puts them, unless they need limits', async () => {
+test("uses the engine's default network while the router is off, and fails containers with egress rules", async () => {
   const { router, servers, runtime, run, until, stopAgent } = await routedWorld();
   router.isOn = false;
   servers.desire({ guid: 'web', image: 'app', ports: [80] });
@@ -280,7 +280,7 @@ test('while the router is off, containers go where the engine puts them, unless 
   await stopAgent();
 });
 
-test('the presence says whether there are service addresses, and what keeps them away', async () => {
+test('the presence reports whether service networking is available, and why not', async () => {
   const { router, servers, until, stopAgent } = await routedWorld();
   await until(() => servers.presence !== undefined);
   expect(servers.presence?.knows).toContain('services');
@@ -293,7 +293,7 @@ test('the presence says whether there are service addresses, and what keeps them
   await stopAgent();
 });
 
-test('a container on inner networks asks for a compartment, and has the rights of these networks', async () => {
+test('a container on internal networks gets its own compartment and access to those networks', async () => {
   const { router, servers, run, stopAgent } = await routedWorld();
   const place = vi.spyOn(router, 'place');
   const networks = [{ name: 'Proxy' }];
@@ -305,7 +305,7 @@ test('a container on inner networks asks for a compartment, and has the rights o
   await stopAgent();
 });
 
-test('a cell without service addresses starts no container that must be kept apart', async () => {
+test('a cell without service networking does not start a container that needs isolation', async () => {
   const { runtime, servers, until, stopAgent } = await cellWorld();
   servers.desire({ guid: 'web', image: 'app', innerNetworks: [] });
   servers.claim('web');
@@ -335,7 +335,7 @@ test('the presence names the services that started before the host had service a
   await stopAgent();
 });
 
-test("a container with Docker's rights asks to be bound, and keeps its MAC address in a label", async () => {
+test("a container with Docker's default capabilities is bound to a MAC address, which is stored in a label", async () => {
   const { router, runtime, servers, run, stopAgent } = await routedWorld();
   const [place, mac] = [router.place.bind(router), '06:00:00:00:00:01'];
   router.place = async (...request) => place(...request).then((found) => found && { ...found, mac });
@@ -348,7 +348,7 @@ test("a container with Docker's rights asks to be bound, and keeps its MAC addre
   await stopAgent();
 });
 
-test('a fixed port among the exposed ones is never shared', async () => {
+test('never uses a host port as both a fixed and an exposed port', async () => {
   const { servers, run, exposed, until, stopAgent } = await routedWorld();
   servers.desire({ guid: 'first', image: 'app', expose: [tcp(80)] });
   await run('first', 0);

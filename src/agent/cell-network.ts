@@ -1,7 +1,7 @@
 /**
- * Connects the cell with the router of its host: asks for places for new containers, chooses the ports through which
- * other hosts reach them, and tells which containers there are. Without a router, containers go where the engine puts
- * them.
+ * Connects the cell to its host's router: requests addresses for new containers, allocates the ports through which
+ * other hosts reach them, and reports which containers exist. Without a router, containers use the engine's default
+ * network.
  */
 
 import type { CellRequestResult } from '../api/cells/cell-protocol.ts';
@@ -27,10 +27,10 @@ import type { Links } from './links/links.ts';
 import { compartmentOf, isLrp, rightsLeft, rightsOf } from './network-rights.ts';
 import type { Runtime } from './runtime.ts';
 
-/** A container, and what the servers say about it. */
+/** A container and its assignment. */
 export interface HeldContainer {
   readonly container: Container;
-  /** Undefined: no server has told. */
+  /** Undefined if no server has sent an assignment for it. */
   readonly work: DesiredLrp | Task | undefined;
   /** The exposed ports in the record of the instance. */
   readonly recorded?: readonly LocalPort[] | undefined;
@@ -48,11 +48,11 @@ export interface CellNetworkOptions {
   held(): readonly HeldContainer[] | undefined;
 }
 
-/** A container that was just created is in the next list. After this time it does not exist. */
+/** A new container should appear in the next listing. After this long, it is assumed not to exist. */
 const unseenMs = 300_000;
 const defaultNetwork = 'bridge';
 
-/** An operator wants these to end now, or their data no longer counts. */
+/** Stops that skip waiting for requests, because an operator forced them or their data is no longer active. */
 const urgentStops: ReadonlySet<string> = new Set<MoveCode>([
   'drained-by-force',
   'drain-deadline',
@@ -79,7 +79,7 @@ export class CellNetwork {
   #stale: readonly HostProblem[] = [];
   #links: Pick<Links, 'request'> | undefined;
   #changed: (() => void) | undefined;
-  /** A port that was free for a long time is the next one: other hosts may still send to those that were just freed. */
+  /** Ports are allocated round-robin, because other hosts may still send traffic to recently freed ones. */
   #nextPort: number;
 
   constructor(options: CellNetworkOptions) {
@@ -88,8 +88,8 @@ export class CellNetwork {
   }
 
   /**
-   * Passes on what the router tells the servers.
-   * @param changed called when `troubles` or `isOn` of it differ
+   * Forwards the router's reports to the servers.
+   * @param changed called when the router's `troubles` or `isOn` change
    */
   follow(links: Pick<Links, 'tellRouting' | 'request'>, changed: () => void): void {
     const { router } = this.#options;
@@ -102,7 +102,7 @@ export class CellNetwork {
     tell();
   }
 
-  /** Those of the router, and the services that only a restart brings into its network. */
+  /** The router's problems, plus services that need a restart to join its network. */
   get troubles(): readonly HostProblem[] {
     const { router } = this.#options;
     const stale = this.#stale.filter(({ code }) => code !== 'network.restart' || router?.isOn);
@@ -121,7 +121,7 @@ export class CellNetwork {
     this.#options.router?.engineFound();
   }
 
-  /** Creates a container, in a place of the router if there is one. */
+  /** Creates a container, on a network assigned by the router if there is one. */
   async create<T>(
     spec: ContainerSpec,
     work: DesiredLrp | Task,
@@ -165,13 +165,13 @@ export class CellNetwork {
     }
   }
 
-  /** For a container that was removed before any list had it. */
+  /** Drops a container that was removed before it appeared in any listing. */
   forget(instanceGuid: string): void {
     this.#coming.delete(instanceGuid);
     this.look();
   }
 
-  /** Tells the router about the containers if anything has changed. It is cheap: call it after each step. */
+  /** Sends the container list to the router if it has changed. Cheap enough to call after every step. */
   look(): void {
     const { router, held, clock } = this.#options;
     const all = router && held();
@@ -208,8 +208,8 @@ export class CellNetwork {
   }
 
   /**
-   * Waits until an instance that must stop has finished its requests, but not for ever.
-   * @param onAnswer gets what a server says about them
+   * Waits a limited time for a stopping instance to finish its requests.
+   * @param onAnswer receives each server response about open requests
    */
   async finish(
     instanceGuid: string,
@@ -245,7 +245,7 @@ export class CellNetwork {
     };
   }
 
-  /** If there are too few ports, those that only the image names go without. */
+  /** Allocates host ports. If there are too few, skips the ports that only the image exposes. */
   async #expose(lrp: DesiredLrp, signal: AbortSignal): Promise<readonly LocalPort[]> {
     const { runtime, log } = this.#options;
     this.#refuseExposed(lrp);
@@ -258,7 +258,7 @@ export class CellNetwork {
     return exposed;
   }
 
-  /** The rules would lead such a port to the other container, or refuse its clients. */
+  /** Rejects a fixed port that is exposed for another container. The rules would send its traffic there or block it. */
   #refuseExposed({ fixedPorts, networkMode }: DesiredLrp): void {
     if (networkMode !== undefined) return;
     for (const { address, exposed, instance } of this.#told ?? []) {
@@ -324,7 +324,7 @@ export class CellNetwork {
     return local;
   }
 
-  /** The ports from the start of the container, and those that were asked for since then. */
+  /** The ports exposed when the container started, plus any requested since. */
   #exposedOf({ container, work, recorded = [] }: HeldContainer): readonly LocalPort[] {
     const { exposed = [], identity } = container;
     if (work === undefined || !isLrp(work)) return exposed;
@@ -340,7 +340,7 @@ export class CellNetwork {
     return [...exposed, ...added];
   }
 
-  /** Without rules for its address, the container could connect to everything. */
+  /** Rejects restrictions that cannot be enforced, because the container could otherwise connect anywhere. */
   #refuseLimits(work: DesiredLrp | Task, why: string): void {
     const hasEgress = rightsOf(work).egress !== undefined;
     if (!hasEgress && work.innerNetworks === undefined) return;
@@ -360,7 +360,7 @@ const instanceOf = ({
 }: ContainerSpec | Container): Pick<LocalContainer, 'instance'> =>
   kind === 'lrp' ? { instance: { guid, index } } : {};
 
-/** One that was created but does not run has an address only if Skep chose it. */
+/** A container that has not started yet has an address only if Skep chose it. */
 const isThere = ({ state, ipAddress, network }: Container): boolean =>
   state !== 'exited' && (ipAddress !== '' || network === 'host');
 

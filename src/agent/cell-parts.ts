@@ -62,7 +62,7 @@ import type { Prober } from './workloads/prober.ts';
 import type { RunFile } from './workloads/run-notes.ts';
 
 export interface CellConfig extends Allowed {
-  /** Undefined until a server has told it. If it is set, the cell refuses servers of other clusters. */
+  /** If set, the cell rejects servers from other clusters. Undefined until a server has provided it. */
   readonly clusterId?: string | undefined;
   readonly cellId: CellId;
   readonly zone: string;
@@ -71,18 +71,18 @@ export interface CellConfig extends Allowed {
   readonly isOrdinaryUser?: boolean | undefined;
   readonly requiredTags?: readonly string[] | undefined;
   readonly optionalTags?: readonly string[] | undefined;
-  /** The address of host ports. */
+  /** The address that host ports bind to. */
   readonly address: string;
-  /** Only in a mesh: where people outside it reach host ports. */
+  /** In a mesh, the address at which external clients reach host ports. */
   readonly outerAddress?: string | undefined;
-  /** API addresses of the first servers, `host:port`. The cell learns the others from them. */
+  /** The initial server API addresses, as `host:port`. The cell discovers the rest from them. */
   readonly servers: readonly string[];
   readonly version: string;
-  /** Names of the Docker volumes that it may adopt, with `*` for any text. Absent: all. */
+  /** Docker volumes that the cell may adopt, with `*` as a wildcard. Defaults to all. */
   readonly allowAdopting?: readonly string[] | undefined;
-  /** `true`: admins may reboot this host. */
+  /** Allows admins to reboot this host. */
   readonly allowReboot?: boolean | undefined;
-  /** Replaces the metrics of the host, in MiB and container slots. */
+  /** Overrides the detected capacity, in MiB and container slots. */
   readonly capacity?: CapacitySettings | undefined;
   /** MiB that each container needs on top of its own limit. Default: 0. */
   readonly overheadMemoryMb?: number | undefined;
@@ -98,55 +98,55 @@ export interface CellOptions {
   readonly config: CellConfig;
   readonly runtime: Runtime;
   readonly host: Host;
-  /** What this host lacks now. Absent: nobody looks. */
+  /** The source of this host's problems. If omitted, none are detected. */
   readonly lacks?: HostProblemSource | undefined;
-  /** Which images Skep has pulled to this host. Absent: nobody remembers after a restart. */
+  /** Records which images Skep pulled to this host. If omitted, that is lost on restart. */
   readonly imageMemory?: ImageMemory | undefined;
-  /** Absent: images come only from registries. */
+  /** If omitted, images come only from registries. */
   readonly imageCopies?: { readonly engine: ImageEngine; readonly spool: LayerSpool } | undefined;
-  /** Absent: this cell stores no logs. */
+  /** If omitted, the cell stores no logs. */
   readonly logFiles?: { readonly directory: string; settings(): LogSettings } | undefined;
-  /** Absent: the notes on one-shot instances end with the agent. */
+  /** If omitted, the state of one-shot instances is lost when the agent exits. */
   readonly runFile?: RunFile | undefined;
   readonly dial: Dial;
   readonly prober: Prober;
-  /** Where the cell saves how far each sink has got. Absent: it sends to none. */
+  /** Where the cell saves each log sink's position. If omitted, logs are not forwarded. */
   readonly sinkDirectory?: string | undefined;
-  /** Where the data of `skep cp` waits. Absent: this cell copies no files. */
+  /** Where `skep cp` data is buffered. If omitted, the cell cannot copy files. */
   readonly spoolDirectory?: string | undefined;
-  /** Absent: this cell refuses containers with secrets or files. */
+  /** Required for containers with secrets or files. */
   readonly secretsDirectory?: SecretDirectory | undefined;
-  /** Absent: this cell refuses containers with volumes. */
+  /** Required for containers with volumes. */
   readonly volumeDirectories?: VolumeDirectories | undefined;
-  /** Absent: only the next agent ends a pause that this one leaves. */
+  /** If omitted, containers that this agent leaves paused resume only when the next agent starts. */
   readonly watchdog?: Watchdog | undefined;
-  /** Absent: its volumes cannot move, and have no standby copies. */
+  /** Required for volume moves and standby copies. */
   readonly copier?: Copier | undefined;
   /** Absent on a host that cannot fence containers. */
   readonly failoverPorts?: FailoverPorts | undefined;
   /** Mirrors also need `failoverPorts`. */
   readonly mirrorPorts?: MirrorPorts | undefined;
-  /** Absent: the bytes of its copies go through the leader. */
+  /** If omitted, volume copies are relayed through the leader. */
   readonly directSockets?: DirectSockets | undefined;
-  /** Absent: this cell refuses containers with mounts. */
+  /** Required for containers with mounts. */
   readonly hostPaths?: HostPaths | undefined;
-  /** Absent: the data in a `VOLUME` of an image goes with its container. */
+  /** If omitted, data in an image `VOLUME` is removed with its container. */
   readonly imageFiles?: ImageFiles | undefined;
-  /** Absent: this cell makes no backups, exports and imports. */
+  /** Required for backups, exports and imports. */
   readonly backupTools?: BackupTools | undefined;
-  /** Absent: this cell adopts no Docker volumes. */
+  /** Required for adopting Docker volumes. */
   readonly foreign?: Foreign | undefined;
-  /** Absent: this cell gets no work with steps. */
+  /** Required for workloads with steps. */
   readonly stepHost?: StepHost | undefined;
   readonly meter: Meter;
   readonly inspector?: HostInspector | undefined;
-  /** Absent: this cell keeps no history of metrics. */
+  /** If omitted, the cell keeps no metric history. */
   readonly metricFiles?: MetricFiles | undefined;
-  /** Looks into a container that never became healthy. */
+  /** Inspects a container that never became healthy. */
   readonly witness?: Witness | undefined;
-  /** Replaces this program by another release. Absent when it was not installed. */
+  /** Upgrades Skep to another release. Omitted unless Skep was installed on this host. */
   readonly installer?: Installer | undefined;
-  /** Absent: this cell cannot reboot its host. */
+  /** Required for rebooting the host. */
   readonly rebooter?: Rebooter | undefined;
   readonly createEmulator: CreateEmulator;
   /** Opens shells on the host itself. Absent unless the settings of this cell allow them. */
@@ -155,15 +155,15 @@ export interface CellOptions {
   readonly serverRole?: ServerRole | undefined;
   /** Receives the addresses of all servers each time one of them sends the list. */
   readonly onServers?: ((servers: readonly string[]) => void) | undefined;
-  /** Gives services their names and addresses on this host. Absent: this host has none. */
+  /** Provides service names and addresses on this host. If omitted, there is no service networking. */
   readonly router?: Router | undefined;
   /** Confirms which probes from other hosts have arrived. */
   readonly portTries?: Pick<Kernel, 'arrivedTries'> | undefined;
   /** Holds public addresses on an edge host. */
   readonly addresses?: Addresses | undefined;
-  /** Takes clients when the servers make this host an edge host. */
+  /** Serves client traffic if this host is an edge host. */
   readonly edge?: Edge | undefined;
-  /** Tries a port of another host, and says why no connection was made. */
+  /** Probes a port on another host and returns any connection error. */
   readonly tryPort?: ((to: PortTry) => Promise<string>) | undefined;
   /** Runs the checks of the doctor on this host. */
   readonly doctor?: (() => Promise<readonly Check[]>) | undefined;
@@ -204,17 +204,18 @@ export interface CellParts {
   readonly creations: Limit;
   readonly checks: HealthChecks;
   /**
-   * The cluster and the cell, for the labels of containers. Throws `Unavailable` until a server has told the cluster.
+   * The cluster and cell identity for container labels. Throws `Unavailable` until a server has provided the cluster
+   * ID.
    */
   owner(): SpecOwner;
-  /** When the store that made the assignments was restored last; 0: never. */
+  /** When the store behind the current assignments was last restored, or 0 if never. */
   restoredAt(): number;
-  /** The disk of the engine has no room left. */
+  /** Whether the engine's disk is full. */
   isDiskFull(): boolean;
   /** Counts a crash of `web/0` that leads to a restart. */
   countRestart(guid: string, instance: string): void;
-  /** Asks for a look at all containers soon. */
+  /** Schedules a reconciliation of all containers. */
   wakePass(): void;
-  /** Asks the servers soon whether the cell should keep containers that no assignment names. */
+  /** Schedules a check with the servers on whether to keep unassigned containers. */
   wakeConfirm(): void;
 }

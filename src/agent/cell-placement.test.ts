@@ -1,4 +1,4 @@
-/** What a cell says of itself for placement, and what it makes of the rules of what it was given. */
+/** Tests what a cell advertises for placement, and how it applies a workload's placement settings. */
 import { expect, test, vi } from 'vitest';
 import { cellWorld } from '../../test/kit/cells/cell-world.ts';
 
@@ -18,7 +18,7 @@ test('[diego 297] the presence lists labels, tags, and the runtimes and volume d
   await world.stopAgent();
 });
 
-test('the presence says what each container costs the host beside its limit, unless that is nothing', async () => {
+test('the presence reports the per-container memory overhead unless it is zero', async () => {
   const plain = await cellWorld();
   await plain.until(() => plain.servers.presence !== undefined);
   expect(plain.servers.presence).not.toHaveProperty('overheadMemoryMb');
@@ -29,7 +29,7 @@ test('the presence says what each container costs the host beside its limit, unl
   await world.stopAgent();
 });
 
-test("the cell offers only the memory that Swarm's containers leave, until its host leaves the Swarm", async () => {
+test("subtracts Swarm containers' memory from the capacity until the host leaves the Swarm", async () => {
   const { servers, runtime, until, stopAgent } = await cellWorld();
   await until(() => servers.presence !== undefined);
   const whole = servers.presence?.capacity.memoryMb ?? 0;
@@ -44,7 +44,7 @@ test("the cell offers only the memory that Swarm's containers leave, until its h
   await stopAgent();
 });
 
-test('an instance gets the host ports that it insists on, others are picked, and its OCI runtime is passed on', async () => {
+test('assigns fixed host ports, allocates the others and passes on the OCI runtime', async () => {
   const world = await cellWorld();
   world.servers.desire({
     guid: 'edge',

@@ -1,4 +1,4 @@
-/** What a cell says about itself. */
+/** Builds the presence record that a cell advertises. */
 
 import { capabilities, cellWords, wordsOf } from '../model/capabilities.ts';
 import { type CellPresence, serviceAddresses } from '../model/cell.ts';
@@ -83,7 +83,7 @@ function isolationOf(
   return {
     rootless,
     requiredTags: [...(config.requiredTags ?? []), rootlessTag],
-    // It may come before the first look at the disk.
+    // The disk may not have been inspected yet, so provide defaults.
     volumeDisk: { folder: '', canSnapshot: false, ...volumeDisk, problem },
   };
 }

@@ -19,14 +19,14 @@ export interface Cell {
   /** Resolves when the signal has aborted and all work has ended. */
   readonly done: Promise<void>;
   status(): CellStatus;
-  /** What it offers, and what the servers have given it. */
+  /** The cell's advertised presence and current assignments. */
   work(): { readonly presence: CellPresence | undefined; readonly assigned: Assigned };
   /** Undefined unless this host has used automatic failover. */
   readonly failover: { announceReboot(): Promise<void> } | undefined;
   readonly meet: Links['meet'];
   readonly request: Links['request'];
-  /** Call this when what its settings allow has changed. It then tells the servers. */
+  /** Call after the cell's permission settings change, to notify the servers. */
   settingsChanged(): void;
-  /** Call this before the agent restarts: the cell stays present for so long. */
+  /** Call before an agent restart to keep the cell registered for `ttlMs`. */
   stayFor(ttlMs: number): Promise<void>;
 }

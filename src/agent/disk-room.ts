@@ -1,20 +1,23 @@
 /**
- * Keeps room on the disk of the containers. While it fills, images go that nothing names. When it is full, those of older
- * definitions follow, and then crashed containers that are kept for their logs.
+ * Frees space on the container disk. As it fills up, removes unreferenced images. Once it is full, also removes images
+ * of older definitions, and then crashed containers kept for their logs.
  */
 import { type Clock, pause, toNextBeat } from '../base/clock.ts';
 import { lacksRoom } from './core/host-problems.ts';
 import type { HostProblemSource } from './host.ts';
 
-/** The host is looked at this often at least. So each step sees what the last one has freed. */
+/** The host is polled at least this often, so each step sees what the previous one freed. */
 const stepMs = 6_000;
-/** Other data may fill the disk for good, and each try asks a server. So the pauses grow while nothing can go. */
+/**
+ * The maximum backoff while nothing can be removed. Other data may fill the disk permanently, and each attempt queries
+ * a server.
+ */
 const restMaxMs = 5 * 60_000;
 
 interface Cleaner {
-  /** Gives up a few images or containers. */
+  /** Removes a few images or containers. */
   makeRoom(): Promise<void>;
-  /** Removes a few images that nothing names. False: there were none. */
+  /** Removes a few unreferenced images. Returns false if there were none. */
   tidy(): Promise<boolean>;
 }
 

@@ -13,7 +13,7 @@ function withInfo(runtime: Runtime, more: Partial<RuntimeInfo>): void {
   runtime.info = async (how) => ({ ...(await info(how)), ...more });
 }
 
-test('both engines say in their own way that they are rootless, and Docker whom it remaps to', () => {
+test("detects rootless mode for both engines, and Docker's remapped root user", () => {
   const answers = [{ Rootless: true }, { SecurityOptions: ['name=rootless'] }, { Rootless: false }];
   expect(answers.map(isRootless)).toEqual([true, true, false]);
   const DockerRootDir = '/var/lib/docker/300000.400000';
@@ -30,7 +30,7 @@ test('a rootless engine enforces only the limits that systemd has delegated, wha
 });
 
 test.each([true, false])(
-  'with a rootless engine, only an ordinary user (%s) has a cell for tasks',
+  'a rootless engine accepts tasks only if the agent runs as an ordinary user (%s)',
   async (isOrdinaryUser) => {
     const { servers, runtime, until, clock, stopAgent } = await cellWorld({ config: { isOrdinaryUser } });
     await until(() => servers.presence !== undefined);
@@ -58,18 +58,18 @@ async function remappedWorld(isEmpty: boolean, owner: typeof root) {
   return { given, actual: world.actual(), running: world.runtime.running().length };
 }
 
-test('with userns-remap an empty volume goes to root of the containers, and their own data stays as it is', async () => {
+test('with userns-remap, chowns an empty volume to the remapped root and leaves remapped data unchanged', async () => {
   expect(await remappedWorld(true, { uid: 0, gid: 0 })).toMatchObject({ given: [root], running: 1 });
   expect(await remappedWorld(false, { uid: 300_070, gid: 400_070 })).toMatchObject({ given: [], running: 1 });
 });
 
-test('with userns-remap no container starts on data with the owners of another host', async () => {
+test("with userns-remap, does not start a container on data with another host's ownership", async () => {
   const { given, running, actual } = await remappedWorld(false, { uid: 999, gid: 999 });
   expect([given, running]).toEqual([[], 0]);
   expect(actual?.crashReason).toContain('is owned by 999:999, which appears as nobody');
 });
 
-test('with userns-remap a cell refuses gVisor, and says why', async () => {
+test('with userns-remap, rejects gVisor and reports the reason', async () => {
   const { servers, runtime, until, restartAgent, stopAgent } = await cellWorld();
   withInfo(runtime, { remappedTo: root });
   await restartAgent();
@@ -84,7 +84,7 @@ test('with userns-remap a cell refuses gVisor, and says why', async () => {
   await stopAgent();
 });
 
-test('restored data gets a warning when its owners do not fit the host', () => {
+test('warns when the ownership of restored data does not match the host', () => {
   const plain = { uid: 999, gid: 999 };
   expect([ownersWarning(plain, undefined), ownersWarning(root, root)]).toEqual([undefined, undefined]);
   expect(ownersWarning(root, undefined)).toContain('If it came from a host with userns-remap');

@@ -1,7 +1,7 @@
 /** Limits how many jobs run at once, such as creating containers. The others wait in order. */
 
 export interface Limit {
-  /** Runs `work` when there is room. Rejects with the reason of the signal if it aborts before. */
+  /** Runs `work` once a slot is free. Rejects with the abort reason if the signal aborts first. */
   run<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T>;
 }
 
@@ -29,7 +29,7 @@ export function limit(max: number): Limit {
     });
   }
 
-  /** The next job takes the place, so the count stays the same. */
+  /** Hands the slot to the next waiting job, if any, leaving the count unchanged. */
   function leave(): void {
     const next = waiting.shift();
     if (next === undefined) running -= 1;

@@ -56,18 +56,18 @@ test.each([
   expect(error.message).toContain(message);
 });
 
-test('never repeats the value of a variable', () => {
+test("never echoes an environment variable's value", () => {
   const env = [{ name: 'KEY', value: 'secret'.repeat(30_000) }];
   expect(refusal(desiredLrpSpecSchema, { ...good, env }).message).toMatch(/^env\.0\.value: [^(]*$/);
 });
 
-test('collects every violation and names the first of the schema', () => {
+test('reports every violation and sets field to the first in schema order', () => {
   const error = refusal(desiredLrpSpecSchema, { guid: 'a b', instances: -1, memoryMb: -5 });
   expect(error.field).toBe('guid');
   for (const field of ['guid:', 'image:', 'instances:', 'memoryMb:']) expect(error.message).toContain(field);
 });
 
-test('an unknown field is refused by name, with the nearest known one', () => {
+test('rejects an unknown field and suggests the closest known one', () => {
   const error = refusal(desiredLrpSpecSchema, { ...good, instanses: 3 });
   expect(error).toMatchObject({ field: 'instanses', hint: 'did you mean "instances"?' });
 });
@@ -85,7 +85,7 @@ test('an unknown query parameter is refused', () => {
   expect(error).toMatchObject({ field: 'domian', hint: 'did you mean "domain"?' });
 });
 
-test('[diego 85] duplicate ports are taken once, and free maps may hold any key', () => {
+test('[diego 85] deduplicates ports and allows any key in free-form maps', () => {
   const spec = validate(
     desiredLrpSpecSchema,
     { ...good, ports: [8080, 8080, 9090], labels: { any: 'x' }, routes: { r: { deep: [1] } } },
@@ -94,13 +94,13 @@ test('[diego 85] duplicate ports are taken once, and free maps may hold any key'
   expect(spec).toMatchObject({ ports: [8080, 9090], labels: { any: 'x' }, routes: { r: { deep: [1] } } });
 });
 
-test('[diego 2] a task guid with illegal characters, [diego 5] a long annotation', () => {
+test('rejects [diego 2] a task guid with illegal characters and [diego 5] an overlong annotation', () => {
   expect(refusal(taskSpecSchema, { guid: 'a b', image: 'x' }).field).toBe('guid');
   const annotation = 'a'.repeat(10_241);
   expect(refusal(taskSpecSchema, { guid: 'a', image: 'x', annotation }).field).toBe('annotation');
 });
 
-test('a body that is no object at all', () => {
+test('rejects a body that is not an object', () => {
   expect(refusal(desiredLrpSpecSchema, undefined).message).toBe('body: is required');
   expect(refusal(desiredLrpSpecSchema, [1]).message).toContain('body: must be an object');
 });
@@ -110,11 +110,11 @@ test.each([
   ['imaeg', 'image'],
   ['IMAGE', 'image'],
   ['zzz', undefined],
-])('the nearest to %s is %s', (word, expected) => {
+])('the closest match for %s is %s', (word, expected) => {
   expect(nearest(word, ['image', 'instances', 'guid'])).toBe(expected);
 });
 
-test('what is nested without end is refused, in whatever field it is', () => {
+test('rejects excessive nesting, even in a free-form field', () => {
   const free = z.object({ routes: z.record(z.string(), z.unknown()) });
   const nested = (depth: number): unknown =>
     JSON.parse(`${'{"a":['.repeat(depth)}1${']}'.repeat(depth)}`) as unknown;

@@ -1,4 +1,4 @@
-/** Checks input from outside. The error names every wrong field, its value and the rule. */
+/** Validates external input. Errors list each invalid field, its value and the rule it breaks. */
 import { z } from 'zod';
 import { SkepError, type Violation, violationsText } from '../base/core/errors.ts';
 import { didYouMean } from '../base/core/words.ts';
@@ -9,16 +9,16 @@ interface Hinted extends Violation {
 
 const valueMaxChars = 60;
 const violationsMax = 20;
-/** Nobody needs such depth, and a very deep value would overflow the stack. */
+/** Deeper than any legitimate input. Unbounded nesting would overflow the stack. */
 const depthMax = 64;
 
-/** A message quotes no value at or below these. */
+/** Error messages never include values in or under these fields. */
 const secretFields = 'env base64 login password s3 ssh setup main token key secret url variables'.split(' ');
 
 /**
- * Checks `input` and returns it with defaults filled in. Throws `InvalidRequest`: `field` is the first wrong field, and
- * the message names all of them. Unknown fields are wrong too, at any depth.
- * @param what the name of the input for errors without a field: `body`, `query`, …
+ * Validates `input` and returns it with defaults applied. Throws `InvalidRequest`, with the first invalid field in
+ * `field` and the full list in the message. Unknown fields are rejected at any depth.
+ * @param what the input's name for errors without a field, such as `body` or `query`
  */
 export function validate<T extends z.ZodType>(schema: T, input: unknown, what: string): z.infer<T> {
   if (isTooDeep(input)) {
@@ -34,7 +34,7 @@ export function validate<T extends z.ZodType>(schema: T, input: unknown, what: s
   throw invalid(violations, first, what);
 }
 
-/** Goes level by level, so that a deep value cannot overflow the stack here. */
+/** Traverses breadth-first, so that the check itself cannot overflow the stack. */
 function isTooDeep(input: unknown): boolean {
   let level: unknown[] = [input];
   for (let depth = 0; level.length > 0; depth++) {
@@ -60,7 +60,7 @@ function invalid(violations: readonly Hinted[], first: Hinted, what: string): Sk
   });
 }
 
-/** Keeps one error for each field. An empty field, for example, need not be told which letters it may have. */
+/** Keeps only the first error per field. For example, an empty field needs no second error about allowed characters. */
 function firstOfEach(violations: readonly Hinted[]): Hinted[] {
   return violations.filter(
     ({ field }, i) => field === '' || violations.findIndex((other) => other.field === field) === i,
@@ -127,7 +127,7 @@ function clip(text: string): string {
 
 const units: Readonly<Record<string, string>> = { string: ' characters', array: ' entries' };
 
-/** The rule that was broken, as it follows the name of the field. Messages of the schema itself come first. */
+/** Words a violation to follow the field name. Messages defined in the schema take precedence. */
 export function phrase(issue: z.core.$ZodRawIssue): string | undefined {
   switch (issue.code) {
     case 'invalid_type':

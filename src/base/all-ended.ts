@@ -1,4 +1,4 @@
-/** As `Promise.all`, but a failure is thrown only when the rest has ended too. So no work goes on behind the error. */
+/** Like `Promise.all`, but rejects only after all promises have settled, so no work continues after the error. */
 export async function allEnded<const Work extends readonly unknown[]>(
   work: Work,
 ): Promise<{ -readonly [Place in keyof Work]: Awaited<Work[Place]> }> {

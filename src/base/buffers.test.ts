@@ -36,13 +36,13 @@ test.each([
   expect(whole.length).toBe(isFreed ? 0 : size);
 });
 
-test('a reader that leaves keeps its chunk, because a write may still use it', async () => {
+test('does not free the current chunk when the reader stops early', async () => {
   const chunks = [new Uint8Array(size), new Uint8Array(size)];
   for await (const chunk of freeing(PassThrough.from(chunks))) if (chunk === chunks[1]) break;
   expect(chunks.map(({ length }) => length)).toEqual([0, size]);
 });
 
-test('a busy reader stops the stream, and then gets everything in order', async () => {
+test('applies backpressure for a slow reader and delivers all data in order', async () => {
   const stream = new PassThrough();
   const parts = Array.from({ length: 40 }, (_, place) => Buffer.alloc(size / 4, place));
   const all = Buffer.concat(parts);
@@ -60,7 +60,7 @@ test('a busy reader stops the stream, and then gets everything in order', async 
 test.each([
   [new Error('reset'), 'reset'],
   [undefined, 'Premature close'],
-])('one byte waits for no other, and a stream that breaks with %s throws', async (error, said) => {
+])('yields a single byte immediately, and throws if the stream is destroyed with %s', async (error, said) => {
   const stream = new PassThrough();
   const chunks = gathered(stream);
   stream.write('a');
@@ -69,7 +69,7 @@ test.each([
   await expect(chunks.next()).rejects.toThrow(said);
 });
 
-test('a program that expects an answer is heard, although its chunk is not full', async () => {
+test('flushes partial chunks when given a clock', async () => {
   const [stream, clock] = [new PassThrough(), virtualClock()];
   const chunks = gathered(stream, 4 * size, clock);
   stream.write('a');
@@ -83,7 +83,7 @@ test('a program that expects an answer is heard, although its chunk is not full'
   expect((await next).value).toHaveLength(2 * size);
 });
 
-test('a body arrives whole in large chunks, and its socket is left as it was', async () => {
+test('gatheredBody yields the whole body in large chunks and removes its socket listener', async () => {
   const body = randomBytes(40 * size + 5);
   const server = createServer((_request, response) => response.end(body)).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());

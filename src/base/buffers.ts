@@ -1,6 +1,6 @@
 /**
- * For gigabytes that pass through. Node makes a new buffer for each read. Left to V8, they cause a collection of the whole
- * heap every few dozen megabytes, and each new one lies in memory that the kernel must clear first.
+ * Buffer management for streaming gigabytes. Node allocates a buffer per read. Left to V8, these trigger a full GC
+ * every few dozen megabytes, and each new one uses memory that the kernel must zero first.
  */
 import type { IncomingMessage } from 'node:http';
 import { finished, type Readable } from 'node:stream';
@@ -10,8 +10,8 @@ import type { Clock, Timer } from './clock.ts';
 const freeMinBytes = 4_096;
 
 /**
- * Gives the memory of the bytes back at once, and leaves them empty. Only their last user may call it, after its write
- * has ended. Bytes stay if they share their buffer with more than the first byte of their frame.
+ * Releases the memory immediately, leaving `bytes` empty. Only the last user may call this, after its write has
+ * finished. Does nothing if the buffer holds anything else besides a one-byte frame header.
  */
 export function free(bytes: Uint8Array): void {
   const { buffer, byteOffset, length } = bytes;
@@ -19,7 +19,7 @@ export function free(bytes: Uint8Array): void {
     (buffer as ArrayBuffer).transfer(0);
 }
 
-/** Like `free`, for what zlib returns. That is the beginning of a larger buffer, which nobody else uses. */
+/** Like `free`, for zlib output, which is the start of a larger, otherwise unused buffer. */
 export function freeWhole({ buffer }: Uint8Array): void {
   // Small buffers share Node's pool.
   if (buffer.byteLength > Buffer.poolSize) (buffer as ArrayBuffer).transfer(0);
@@ -37,7 +37,7 @@ export function freeCovered(reads: readonly Uint8Array[]): void {
     if (bytes >= freeMinBytes && bytes === buffer.byteLength) (buffer as ArrayBuffer).transfer(0);
 }
 
-/** Each chunk lasts only until the reader asks for the next. */
+/** Frees each chunk when the reader requests the next. */
 export async function* freeing(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   for await (const chunk of chunks) {
     yield chunk;
@@ -49,10 +49,11 @@ const gatherBytes = 256 * 1024;
 const [fewBytes, momentMs] = [4_096, 10];
 
 /**
- * Reads a socket or a pipe. A chunk is all that has come while the reader was busy, up to about 256 KB.
- * The stream stays open when the reader leaves.
- * @param minBytes each chunk but the last waits until it has so many
- * @param clock for a program that may expect an answer: few bytes then do not wait, and many only for a moment
+ * Reads a socket or pipe, batching what arrives while the reader is busy into chunks of up to about 256 KB. Leaves the
+ * stream open if the reader stops.
+ * @param minBytes the minimum size of every chunk but the last
+ * @param clock set if the peer may be awaiting a response. Small amounts are then flushed immediately, and larger ones
+ * after a short delay
  */
 export async function* gathered(stream: Readable, minBytes = 1, clock?: Clock): AsyncGenerator<Uint8Array> {
   const parts: Buffer[] = [];
@@ -96,7 +97,7 @@ export async function* gathered(stream: Readable, minBytes = 1, clock?: Clock): 
   }
 }
 
-/** Like `gathered`, for the answer to a request. Node copies a body out of the reads of its socket, so this frees those. */
+/** Like `gathered`, for an HTTP response. Node copies the body out of the socket's read buffers, so this frees them. */
 export function gatheredBody(response: IncomingMessage, minBytes: number): AsyncGenerator<Uint8Array> {
   const { socket } = response;
   socket.on('data', free);

@@ -1,6 +1,6 @@
 /**
- * How certificates are made and shown: a port for making them (the adapter is base/node/x509-maker.ts), and the rules
- * for our end of a TLS connection.
+ * The port for creating certificates (implemented in base/node/x509-maker.ts), and the rules for our side of a TLS
+ * connection.
  */
 import type { ConnectionOptions, PeerCertificate } from 'node:tls';
 import { identityOfNames } from '../model/identity.ts';
@@ -27,13 +27,16 @@ export interface Validity {
 
 const earlyMs = 5 * 60_000;
 
-/** When a new certificate is valid. It begins a little before it was made, because the clocks of hosts differ. */
+/** The validity period of a new certificate, backdated slightly to allow for clock skew. */
 export const validityFrom = (now: number, lifeMs: number): Validity => ({
   notBefore: now - earlyMs,
   notAfter: now + lifeMs,
 });
 
-/** The latest time at which a certificate with this beginning was made. It holds whole seconds. */
+/**
+ * The latest time at which a certificate with this `notBefore` could have been issued, allowing for rounding to
+ * seconds.
+ */
 export const madeBy = (notBefore: number): number => notBefore + earlyMs + 999;
 
 export interface Issued {
@@ -48,34 +51,32 @@ export interface CertificateMaker {
   authority(name: string, validity: Validity): Promise<KeyPair>;
   /** Makes a new P-256 key and a request signed with it, both as PEM. */
   request(name: string): Promise<{ readonly key: string; readonly request: string }>;
-  /** The request for a key that exists. */
+  /** Creates a certificate request for an existing key. */
   requestFor(name: string, key: string): Promise<string>;
   /**
-   * Signs a certificate. It takes only the key from the request. Throws `InvalidRequest` for text that is no request,
-   * or that its own key has not signed.
+   * Issues a certificate, using only the key from the request. Throws `InvalidRequest` if the request is malformed or
+   * not signed by its own key.
    */
   issue(authority: KeyPair, request: string, subject: Subject, validity: Validity): Promise<Issued>;
   /** A list of revoked certificates, as DER. It is valid from `now`. */
   revocationList(authority: KeyPair, serials: readonly string[], now: number): Promise<Uint8Array>;
   /** SHA-256 of the request's public key, hexadecimal. Throws as `issue` does. */
   keyHash(request: string): Promise<string>;
-  /** The name of the first certificate in the text, as RFC 9773 makes it. Undefined: it does not name its CA's key. */
+  /** The RFC 9773 identifier of the first certificate in `pem`, or undefined if it has no authority key identifier. */
   renewalId(pem: string): Promise<string | undefined>;
   /** SHA-256 of a certificate, as join tokens pin it. */
   certificateHash(certificate: string): Uint8Array;
 }
 
-/**
- * What one end of a TLS connection shows and trusts, as PEM. The certificate is followed by that of its CA.
- */
+/** What one side of a TLS connection presents and trusts, as PEM. The certificate is followed by its CA's. */
 export interface TlsMaterial {
   readonly ca: string;
-  /** Absent at a client without a certificate: it may only ask for the version, and join. */
+  /** Omitted for a client without a certificate, which may only request the version and join. */
   readonly certificate?: string | undefined;
   readonly key?: string | undefined;
   /**
-   * What a listener shows while the CAs are being replaced. Clients that name no CA get the first.
-   * Absent: the one above.
+   * The certificates that a listener presents during a CA rotation. Clients that request no CA get the first. Defaults
+   * to `certificate`.
    */
   readonly shown?: readonly ShownCertificate[] | undefined;
   /** The TLS server name. A host that joins uses it to name the CA that it knows: see `caName`. */

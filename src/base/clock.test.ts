@@ -15,7 +15,7 @@ function pausing() {
   return { clock, stop, start, endedAt: () => endedAt };
 }
 
-it('a pause ends after its time', async () => {
+it('pause resolves to true after the delay', async () => {
   const { clock, start, endedAt } = pausing();
   const ended = start();
   await clock.advance(999);
@@ -25,7 +25,7 @@ it('a pause ends after its time', async () => {
   expect(endedAt()).toBe(1_000);
 });
 
-it('a pause ends at once when its signal aborts, without an error and without a timer left behind', async () => {
+it('pause resolves to false on abort and cancels its timer', async () => {
   const { clock, stop, start, endedAt } = pausing();
   const ended = start();
   await clock.advance(400);
@@ -35,14 +35,14 @@ it('a pause ends at once when its signal aborts, without an error and without a 
   expect(clock.pendingTimers).toBe(0);
 });
 
-it('a pause under a signal that has aborted already does not wait', async () => {
+it('pause returns immediately if the signal is already aborted', async () => {
   const { stop, start, endedAt } = pausing();
   stop.abort(new Error('stopped'));
   expect(await start()).toBe(false);
   expect(endedAt()).toBe(0);
 });
 
-it('what ends in time ends so, and leaves no timer behind', async () => {
+it('within passes on a timely result or error and cancels its timer', async () => {
   const clock = virtualClock();
   const late = () => new Error('late');
   expect(await within(clock, 1_000, late, Promise.resolve(7))).toBe(7);
@@ -50,7 +50,7 @@ it('what ends in time ends so, and leaves no timer behind', async () => {
   expect(clock.pendingTimers).toBe(0);
 });
 
-it('what takes longer than it may is told so at its deadline, and its end is not heard', async () => {
+it('within rejects at the deadline and ignores a later rejection', async () => {
   const clock = virtualClock();
   const work = Promise.withResolvers<number>();
   const told = within(clock, 1_000, () => new Error('late'), work.promise).catch(
@@ -70,7 +70,7 @@ it.each([
   expect(toNextBeat({ monotonic: () => now }, 2_000)).toBe(ms);
 });
 
-it('a nap ends after its time, when it is ended, and with its signal', async () => {
+it('wakeableSleep ends on timeout, on end() and on abort', async () => {
   const [clock, stop] = [virtualClock(), new AbortController()];
   const rest = wakeableSleep(clock, stop.signal);
   rest.end();

@@ -1,12 +1,9 @@
-/** Time as an argument, so that tests can use a virtual clock. */
+/** An injectable clock, so that tests can use virtual time. */
 
 export interface Clock {
-  /**
-   * The time of day, in milliseconds since 1970. It jumps when somebody sets the clock, so use it only for times that
-   * are shown or stored.
-   */
+  /** Wall-clock time in ms since 1970. It can jump, so use it only for times that are displayed or stored. */
   now(): number;
-  /** Milliseconds that never jump, from any start. Use it for every duration and deadline. */
+  /** Monotonic milliseconds from an arbitrary origin. Use it for all durations and deadlines. */
   monotonic(): number;
   /** Resolves after `ms`; rejects with the signal's reason when it aborts first. */
   sleep(ms: number, signal: AbortSignal): Promise<void>;
@@ -18,10 +15,7 @@ export interface Timer {
   cancel(): void;
 }
 
-/**
- * Waits `ms`, or until the signal aborts. An abort is no error here: returns false then. For loops that check their
- * signal when they wake up.
- */
+/** Sleeps for `ms`. Returns false instead of throwing if the signal aborts, which suits loop conditions. */
 export async function pause(clock: Pick<Clock, 'sleep'>, ms: number, signal: AbortSignal): Promise<boolean> {
   try {
     await clock.sleep(ms, signal);
@@ -31,9 +25,9 @@ export async function pause(clock: Pick<Clock, 'sleep'>, ms: number, signal: Abo
   return !signal.aborted;
 }
 
-/** A wait that others can end early. For loops that run all the time: it costs much less than a signal for each wait. */
+/** A sleep that can be ended early. Much cheaper than a signal per wait for loops that run constantly. */
 export interface WakeableSleep {
-  /** Waits `ms`. False: `end` was called, or the signal has aborted. One wait at a time. */
+  /** Sleeps for `ms`. Returns false if `end` is called or the signal aborts. Supports one wait at a time. */
   take(ms: number): Promise<boolean>;
   /** Ends the wait in progress, if there is one. */
   end(): void;
@@ -56,12 +50,12 @@ export function wakeableSleep(clock: Pick<Clock, 'after'>, signal: AbortSignal):
   };
 }
 
-/** A timer may fire so much too early. The next wait must then skip that beat. */
+/** How early a timer may fire. The next wait must not target the same tick again. */
 const earlyMs = 5;
 
 /**
- * How long it is until the next multiple of `everyMs` on the monotonic clock. Loops that wait like this wake the process
- * together. On an idle host, waking up costs more than most of their work.
+ * The time until the next multiple of `everyMs` on the monotonic clock. Aligning loops batches their wakeups, which
+ * cost more than most of their work on an idle host.
  */
 export function toNextBeat(clock: Pick<Clock, 'monotonic'>, everyMs: number): number {
   return everyMs + earlyMs - ((clock.monotonic() + earlyMs) % everyMs);

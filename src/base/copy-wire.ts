@@ -1,7 +1,7 @@
 /**
- * How a volume travels between two cells. Each talks to the server, which passes on `run`, `flush` and `flushed`. The bytes
- * of the copying programs and `end` take a direct socket, or else the same way. Lists have one entry for each volume.
- * Each end may send `error` instead.
+ * The protocol for copying volumes between two cells. Each talks to the server, which relays `run`, `flush` and
+ * `flushed`. Copy data and `end` use a direct socket if possible, and are relayed otherwise. Lists have one entry per
+ * volume. Either side may send `error` instead.
  */
 import { z } from 'zod';
 import { fingerprintSchema } from '../model/volume-fingerprint.ts';
@@ -10,11 +10,11 @@ import { SkepError } from './core/errors.ts';
 import type { Socket } from './socket.ts';
 import { Wire } from './wire.ts';
 
-/** rsync reads a large file in silence, and so do sync and find. The socket notices a dead end much sooner. */
+/** rsync, sync and find can go a long time without output. The socket detects a dead peer much sooner. */
 const silenceMs = 3_600_000;
 
 const size = z.number().min(0);
-/** Older releases neither send nor pass one on. Then only the fingerprints compare. */
+/** Older releases neither send nor relay a proof, in which case only fingerprints are compared. */
 const proof = z.string().max(100).optional();
 /** Hashes of some files, so that a failed comparison can name one. Older releases omit them. */
 const samples = z.array(z.object({ path: z.string(), hash: z.number() }));
@@ -24,7 +24,7 @@ const each = <T extends z.ZodType>(one: T) => z.array(one).max(1_000);
 const messageSchema = z.discriminatedUnion('kind', [
   /** The sender has the active copy. */
   z.object({ kind: z.literal('offer'), bytes: each(size) }),
-  /** The receiver has room. `origin`: the set whose files it begins with, if they are as a copy has left them. */
+  /** The receiver has enough space. `origin` is the set that it starts from, if unmodified since it was copied. */
   z.object({
     kind: z.literal('ready'),
     sets: each(z.object({ origin: z.string().optional(), hasLinks: z.boolean() })),
@@ -41,7 +41,10 @@ const messageSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('pass') }),
   /** The disk of the receiver has every change before these times. Only older servers read them. */
   z.object({ kind: z.literal('passed'), since: each(size) }),
-  /** To the sender: copy the rest in a pause. Without a limit the containers must have stopped. */
+  /**
+   * To the sender: copy the remaining changes during a pause. If there is no limit, the containers must already be
+   * stopped.
+   */
   z.object({ kind: z.literal('last'), pauseLimitMs: z.number().optional() }),
   z.object({
     kind: z.literal('sent'),
@@ -57,7 +60,7 @@ const messageSchema = z.discriminatedUnion('kind', [
       }),
     ),
   }),
-  /** The sender gave up at the limit of the pause. `expectedMs`: it did not even pause, because that would take so long. */
+  /** The sender reached the pause limit. With `expectedMs`, it declined to pause because of that estimate. */
   z.object({ kind: z.literal('late'), pausedMs: z.number().optional(), expectedMs: size.optional() }),
   /** To the receiver: compare, write to the disk, and mark as complete. */
   z.object({
@@ -72,7 +75,7 @@ const messageSchema = z.discriminatedUnion('kind', [
     sets: each(z.object({ fingerprint: fingerprintSchema, missingSamples: size })).optional(),
   }),
   z.object({ kind: z.literal('run'), set: z.number().int().min(0), isDirect: z.boolean().optional() }),
-  /** So many more bytes have taken the direct socket. */
+  /** Additional bytes sent over the direct socket. */
   z.object({ kind: z.literal('went'), bytes: size }),
   z.object({ kind: z.literal('end') }),
   z.object({ kind: z.literal('flush') }),
@@ -95,7 +98,7 @@ export class CopyWire {
     return this.#inTime(this.#wire.send(message));
   }
 
-  /** Throws the error of the other end. */
+  /** Returns the next message, or throws the peer's error. */
   next(): Promise<CopyMessage | Uint8Array> {
     return this.#inTime(this.#wire.next());
   }
@@ -104,7 +107,7 @@ export class CopyWire {
     return oneOf(await this.next(), kinds);
   }
 
-  /** The bytes of one run of the copying programs. */
+  /** The byte stream for one run of the copy programs. */
   line() {
     return {
       write: (bytes: Uint8Array) => this.send(bytes),
@@ -113,7 +116,7 @@ export class CopyWire {
     };
   }
 
-  /** Runs the work. If it throws, the other end learns why. */
+  /** Runs `work` and sends any error to the peer. */
   async use(work: () => Promise<void>): Promise<void> {
     await work().catch((error: unknown) => this.#inTime(this.#wire.sendError(error)).catch(() => undefined));
   }

@@ -16,14 +16,14 @@ async function sleeper(detached: boolean): Promise<number> {
 }
 const shareOf = (pid: number): string => readFileSync(`/proc/${pid}/autogroup`, 'utf8').trim();
 
-test.skipIf(because(noAutogroup))('a session gets the share of the niceness of who leads it', async () => {
+test.skipIf(because(noAutogroup))("applies a session leader's niceness to its autogroup", async () => {
   const pid = await sleeper(true);
   setPriority(pid, 3);
   favourProcess(pid);
   expect(shareOf(pid)).toMatch(/nice 3$/);
 });
 
-test.skipIf(because(noAutogroup))('a process in the session of another changes nothing', async () => {
+test.skipIf(because(noAutogroup))('does nothing for a process that is not a session leader', async () => {
   const pid = await sleeper(false);
   const before = shareOf(pid);
   setPriority(pid, 3);
@@ -43,7 +43,7 @@ test.each([
 ])('%s', async (_name, groups, hasEnded, isMoved) => {
   const folder = mkdtempSync(`${tmpdir()}/skep-share-`);
   writeFileSync(`${folder}/calls`, '');
-  // It refuses, which must do no harm.
+  // The fake busctl fails, which must be harmless.
   writeFileSync(`${folder}/busctl`, `#!/bin/sh\necho "$*" >${folder}/calls; exit 1`, { mode: 0o755 });
   vi.stubEnv('PATH', folder);
   onTestFinished(() => {

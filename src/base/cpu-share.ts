@@ -11,8 +11,8 @@ import { statField } from './core/proc-stat.ts';
 import { runShortProgram } from './short-program.ts';
 
 /**
- * Gives the process session of this process the niceness of the process. Does nothing if the kernel has no such groups,
- * or if another process leads the session. Throws the system's error when it has no right to do this.
+ * Applies a process's niceness to its session's autogroup. Does nothing if the kernel has no autogroups or the process
+ * is not the session leader. Throws if permission is denied.
  */
 export function favourProcess(pid: number): void {
   const file = `/proc/${pid}/autogroup`;
@@ -28,10 +28,9 @@ const ownGroups = (): string =>
   existsSync('/proc/self/cgroup') ? readFileSync('/proc/self/cgroup', 'utf8') : '';
 
 /**
- * Moves a child that has worked for a second, with its own children, out of skep.service, into a scope of the usual weight. With the weight of the
- * agent, a backup would take the CPU from every container. If systemd refuses, the child stays.
- *
- * @param ended aborts when the child has ended
+ * After one second, moves a child and its descendants out of skep.service into a scope with the default CPU weight. At
+ * the agent's weight, a backup would starve containers. Errors from systemd are ignored.
+ * @param ended aborts when the child exits
  */
 export async function yieldToContainers(
   pid: number | undefined,

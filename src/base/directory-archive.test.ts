@@ -14,7 +14,7 @@ function folder(): string {
   return path;
 }
 
-test('names, modes, empty folders and links arrive, and times make no difference', async () => {
+test('preserves names, modes, empty directories and symlinks, and ignores timestamps', async () => {
   const top = folder();
   const name = `grüße ${'x'.repeat(150)}`;
   mkdirSync(join(top, 'empty'), { mode: 0o700 });
@@ -37,7 +37,7 @@ test('names, modes, empty folders and links arrive, and times make no difference
 test.each([
   ['8 MiB', Buffer.alloc(9 * 2 ** 20)],
   ['500 KiB', randomBytes(600_000)],
-])('a folder of more than %s is refused', async (limit, content) => {
+])('rejects a directory larger than %s', async (limit, content) => {
   const top = folder();
   writeFileSync(join(top, 'big'), content);
   await expect(packDirectory(top)).rejects.toThrow(limit);
@@ -55,7 +55,7 @@ test.each<[string, Headers[]]>([
   await expect(unpackDirectory(gzipSync(await buffer(tar)))).rejects.toThrow(why);
 });
 
-test('the owners and the top of an archive that somebody else has packed do not count', async () => {
+test('ignores owners and the root entry in a third-party archive', async () => {
   const tar = pack();
   tar.entry({ name: './', type: 'directory', mode: 0o700, uid: 1_000 });
   tar.entry({ name: './a', mode: 0o644, uid: 1_000 }, '');
@@ -65,7 +65,7 @@ test('the owners and the top of an archive that somebody else has packed do not 
   ]);
 });
 
-test('what is no archive is refused', async () => {
+test('rejects input that is not an archive', async () => {
   await expect(unpackDirectory(Buffer.from('text'))).rejects.toThrow('header');
   await expect(unpackDirectory(gzipSync('text'))).rejects.toThrow('end of data');
 });

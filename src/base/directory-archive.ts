@@ -1,4 +1,7 @@
-/** A small directory as one value of the store: a tar archive with gzip. It keeps names, modes, owners, empty directories and links. */
+/**
+ * Packs a small directory into a single store value as a gzipped tar archive. Preserves names, modes, owners, empty
+ * directories and symlinks.
+ */
 import type { Stats } from 'node:fs';
 import { lstat, readdir, readFile, readlink, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,26 +11,26 @@ import { extract, pack } from 'tar-stream';
 import { secretMaxBytes } from '../model/secret-use.ts';
 import { SkepError } from './core/errors.ts';
 
-/** Each container has its own copy, in the memory of its host. */
+/** Kept small because each container gets its own copy in host memory. */
 export const maxBytes = 8 * 2 ** 20;
 export const maxEntries = 2_000;
-/** With the headers and the padding of all entries. */
+/** Includes the headers and padding of all entries. */
 const maxArchiveBytes = maxBytes + maxEntries * 4_096;
 
 export interface DirectoryEntry {
-  /** From the top of the directory, such as `conf.d/site.conf`. Empty: the top itself. */
+  /** Relative to the directory, such as `conf.d/site.conf`. Empty for the directory itself. */
   readonly path: string;
   readonly kind: 'file' | 'directory' | 'symlink';
   readonly mode: number;
-  /** Absent: root. */
+  /** Defaults to root. */
   readonly owner?: { readonly uid: number; readonly gid: number };
-  /** For a link: where it leads. */
+  /** The file's content, or the symlink's target. */
   readonly content: Buffer;
 }
 
 /**
- * A pax record with `UID:GID`. The owners in tar's own fields do not count: archives that people have packed hold theirs,
- * and containers have always got these files from root.
+ * A pax record with `UID:GID`. The standard tar owner fields are ignored: user-built archives carry the user's own IDs,
+ * and containers expect those files to be owned by root.
  */
 const ownerKey = 'SKEP.owner';
 
@@ -44,7 +47,7 @@ const tooLarge = (what: string): SkepError =>
     hint: 'add the directory to the image, or use a volume',
   });
 
-/** Counts entries, and throws at the first that is too much. */
+/** Returns a function that counts entries and bytes, and throws once a limit is exceeded. */
 function budget(): (bytes: number) => void {
   let [entries, sum] = [0, 0];
   return (bytes) => {
@@ -54,7 +57,7 @@ function budget(): (bytes: number) => void {
   };
 }
 
-/** The same content gives the same bytes: times are left out. Links are not followed. */
+/** Omits timestamps, so the same content always produces the same archive. Does not follow symlinks. */
 export async function packDirectory(folder: string): Promise<Buffer> {
   const top = await stat(folder);
   if (!top.isDirectory()) throw new SkepError('InvalidRequest', `${folder} is not a directory`);
@@ -82,7 +85,7 @@ export async function packDirectory(folder: string): Promise<Buffer> {
     }
   };
   const mode = top.mode & 0o777;
-  // Without this entry the top belongs to root and has the mode 0755.
+  // Without this entry, the directory is owned by root with mode 0755.
   if (mode !== 0o755 || top.uid + top.gid > 0) {
     spend(0);
     tar.entry({ name: '.', type: 'directory', mode, mtime: new Date(0), ...ownerRecord(top) });
@@ -94,7 +97,7 @@ export async function packDirectory(folder: string): Promise<Buffer> {
   return packed;
 }
 
-/** No entry leaves the directory, has the name of another, or lies below a link. Throws with the reason otherwise. */
+/** Throws if an entry escapes the directory, duplicates another or is nested under a symlink. */
 export async function unpackDirectory(packed: Uint8Array): Promise<DirectoryEntry[]> {
   const tar = extract();
   const spend = budget();

@@ -63,35 +63,35 @@ describe.each([
       Promise.resolve().then(() => writeDurablySync(...given)),
   ],
 ])('%s', (_name, write) => {
-  it('syncs the content before the file gets its name, and the name before it returns', async () => {
+  it('syncs the file before the rename, and the directory before returning', async () => {
     await write(path, 'text');
     expect(calls).toEqual([`sync ${path}.new`, `rename ${path}`, `sync ${folder}`]);
     expect(readFileSync(path, 'utf8')).toBe('text');
     expect(statSync(path).mode & 0o777).toBe(0o600);
   });
 
-  it('writes over the draft that a cut has left, with the mode that was asked for', async () => {
+  it('overwrites a leftover temporary file and applies the requested mode', async () => {
     writeFileSync(`${path}.new`, 'a longer text', { mode: 0o600 });
     await write(path, 'text', { mode: 0o666 });
     expect([readFileSync(path, 'utf8'), statSync(path).mode & 0o777]).toEqual(['text', 0o666]);
     expect(readdirSync(folder)).toEqual(['file']);
   });
 
-  it('syncs a new file, and never replaces one with it', async () => {
+  it('with isNew, syncs the file and never overwrites an existing one', async () => {
     await write(path, 'first', { isNew: true });
     expect(calls).toEqual([`sync ${path}`, `sync ${folder}`]);
     await expect(write(path, 'second', { isNew: true })).rejects.toThrow('EEXIST');
     expect(readFileSync(path, 'utf8')).toBe('first');
   });
 
-  it('leaves no draft when it fails', async () => {
+  it('leaves no temporary file on failure', async () => {
     mkdirSync(path);
     await expect(write(path, 'text')).rejects.toThrow('EISDIR');
     expect(readdirSync(folder)).toEqual(['file']);
   });
 });
 
-it('lets writes of one file take turns, and keeps the old file when a check fails', async () => {
+it('serializes writes to one file, and keeps the old content if a check fails', async () => {
   const check = () => Promise.reject(new Error('refused'));
   const writes = [
     writeDurably(path, 'x'.repeat(1e6)),
@@ -124,7 +124,7 @@ it('syncs each of many files and then their directory, and replaces only the cho
 describe('syncTree', () => {
   const { signal } = new AbortController();
 
-  it('syncs each file of a small tree, and opens no link and no pipe', async () => {
+  it('syncs each file in a small tree, skipping symlinks and pipes', async () => {
     mkdirSync(join(path, 'below'), { recursive: true });
     writeFileSync(join(path, 'below/a'), 'a');
     symlinkSync(folder, join(path, 'link'));
@@ -133,7 +133,7 @@ describe('syncTree', () => {
     expect(calls).toEqual([path, `${path}/below`, `${path}/below/a`, folder].map((one) => `sync ${one}`));
   });
 
-  it('syncs the file system of a large tree, and fails when that fails', async () => {
+  it('syncs the whole file system for a large tree, and reports failures', async () => {
     mkdirSync(path);
     for (let one = 0; one < 100; one++) writeFileSync(join(path, String(one)), '');
     breakSync();

@@ -1,6 +1,6 @@
 /**
- * The one way to write a file that must survive a power cut. A cut leaves the old file or the new one, and after the call
- * the new one. test/repo/durable.test.ts finds every other way.
+ * The only way to write a file that must survive power loss. A crash leaves either the old or the new file, and always
+ * the new one once the call returns. test/repo/durable.test.ts catches other kinds of writes.
  */
 import {
   closeSync,
@@ -20,26 +20,29 @@ import { messageOf } from './core/errors.ts';
 import { outputOfFailure, runShortProgram } from './short-program.ts';
 
 interface WriteOptions {
-  /** Default: only the owner may read and write. The umask does not count. */
+  /** Defaults to 0600. The umask is ignored. */
   readonly mode?: number;
-  /** Fails with EEXIST when the file exists. It is written under its own name, so a cut during the call may tear it. */
+  /**
+   * Fails with EEXIST if the file exists. Writes directly to the final path, so power loss during the call may leave a
+   * partial file.
+   */
   readonly isNew?: boolean;
-  /** Its name until it is whole. Default: `PATH.new`. Processes that write the same file need one each. */
+  /** The temporary path, `PATH.new` by default. Processes that write the same file each need their own. */
   readonly draft?: string;
 }
 
 interface AsyncWriteOptions extends WriteOptions {
-  /** Gets the whole draft. When it throws, the old file stays. */
+  /** Validates the complete temporary file. If it throws, the old file is kept. */
   readonly check?: (draft: string) => Promise<void>;
 }
 
 type Content = string | Uint8Array;
 
 const ownerOnly = 0o600;
-/** The last write of each file. Writes take turns, because they share the draft. */
+/** The latest write for each path. Writes are serialized because they share a temporary file. */
 const turns = new Map<string, Promise<unknown>>();
 
-/** After an error no draft remains. It reads from a stream only when the file is open. */
+/** Removes the temporary file on error. Starts reading a stream only once the file is open. */
 export function writeDurably(
   path: string,
   content: Content | AsyncIterable<Content>,
@@ -86,8 +89,9 @@ async function fill(
 }
 
 /**
- * Many files of one directory, which is synced once. A cut may leave some of them old. Nobody else may write them meanwhile.
- * @param choose sees every whole draft as `NAME.new`, and returns the names that shall be replaced
+ * Writes many files in one directory and syncs it once. Power loss may leave some files unchanged. There must be no
+ * concurrent writers.
+ * @param choose runs once every `NAME.new` is complete, and returns the names to replace
  */
 export async function writeManyDurably(
   folder: string,
@@ -105,7 +109,7 @@ export async function writeManyDurably(
   }
 }
 
-/** The same as `writeDurably`, for commands and for rare writes. The process stands still while a busy disk makes it wait. */
+/** A synchronous `writeDurably` for CLI commands and rare writes. Blocks the process while the disk is busy. */
 export function writeDurablySync(
   path: string,
   content: Content,
@@ -126,7 +130,7 @@ export function writeDurablySync(
   syncDirectorySync(dirname(path));
 }
 
-/** For a file or a directory whose content is on the disk already. */
+/** Renames a file or directory whose content has already been synced. */
 export async function renameDurably(from: string, to: string): Promise<void> {
   await rename(from, to);
   for (const folder of new Set([dirname(to), dirname(from)])) await syncDirectory(folder);
@@ -137,7 +141,7 @@ export function renameDurablySync(from: string, to: string): void {
   for (const folder of new Set([dirname(to), dirname(from)])) syncDirectorySync(folder);
 }
 
-/** A user may write to a directory without the right to read it, and some network file systems sync no directory. */
+/** A directory may be writable but not readable, and some network file systems cannot sync directories. */
 function unlessImpossible(error: unknown): void {
   if (!['EACCES', 'EINVAL', 'ENOTSUP'].includes(errnoOf(error) ?? '')) throw error;
 }
@@ -172,7 +176,10 @@ async function syncOne(path: string, flags: number): Promise<void> {
 /** With more files, one sync of the file system is faster than one for each. */
 const singlyMax = 64;
 
-/** Makes durable what another program has written below a directory. A small tree does not wait for other writers. */
+/**
+ * Syncs what another program wrote under a directory. A small tree is synced file by file, so it does not wait for
+ * unrelated writes.
+ */
 export async function syncTree(path: string, signal: AbortSignal): Promise<void> {
   const found = [path];
   try {
@@ -181,12 +188,12 @@ export async function syncTree(path: string, signal: AbortSignal): Promise<void>
       if (found.length > singlyMax) break;
     }
     if (found.length <= singlyMax) {
-      // A container may have put a link or a pipe there meanwhile.
+      // A container may have replaced the file with a symlink or pipe in the meantime.
       for (const one of found) await syncOne(one, constants.O_NOFOLLOW | constants.O_NONBLOCK);
       return await syncDirectory(dirname(path));
     }
   } catch {
-    // A file has vanished or may not be read. The file system covers it, and reports a broken disk too.
+    // A file vanished or is unreadable. The file system sync covers it, and also reports disk errors.
   }
   await syncFileSystem(path, signal);
 }
@@ -194,7 +201,7 @@ export async function syncTree(path: string, signal: AbortSignal): Promise<void>
 /** A slow disk needs minutes. */
 const syncDeadlineMs = 3_600_000;
 
-/** Makes everything durable on the file system that holds `path`. Does nothing for a path that this host lacks. */
+/** Syncs the file system that contains `path`. Does nothing if the path does not exist. */
 export async function syncFileSystem(path: string, signal: AbortSignal): Promise<void> {
   if (!existsSync(path)) return;
   const mayRead = await access(path, constants.R_OK).then(

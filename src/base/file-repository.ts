@@ -13,20 +13,20 @@ export interface FileRepository {
   /** Like `read`, it takes no lock and writes nothing. */
   snapshots(): Promise<Tagged[]>;
   read(id: string, file: string, onChunk: (chunk: Buffer) => Promise<void> | void): Promise<void>;
-  /** Makes one snapshot of the files, which touch no disk. Returns its id. */
+  /** Creates a snapshot from in-memory files without writing them to local disk. Returns its ID. */
   write(files: Readonly<Record<string, Uint8Array>>, tags: readonly string[]): Promise<string>;
-  /** The same for one large file. The snapshot gets its tags only when it has the whole input. */
+  /** Like `write`, for one large file. The snapshot is tagged only once the whole input is stored. */
   writeStream(file: string, input: AsyncIterable<Uint8Array>, tags: readonly string[]): Promise<void>;
 
   forget(ids: readonly string[]): Promise<void>;
   /** Deletes data that no snapshot needs. */
   prune(): Promise<void>;
-  /** Throws unless all data that the snapshots need is there. It reads a part of that data. */
+  /** Throws unless all data that the snapshots need exists. Reads `percent` of that data. */
   check(percent: number): Promise<void>;
-  /** A secret that is the same for all passwords of the repository, and that only they reveal. */
+  /** A secret that any of the repository's passwords unlocks, and that is the same for all of them. */
   seed(): Promise<string>;
   addPassword(password: string): Promise<void>;
-  /** The ids of its keys, without the one that has opened it. */
+  /** The IDs of the repository's keys, except the one used to open it. */
   otherKeys(): Promise<string[]>;
   removeKey(id: string): Promise<void>;
 }
@@ -46,8 +46,8 @@ export const readText = async (repository: FileRepository, id: string, file: str
   (await readBytes(repository, id, file)).toString();
 
 /**
- * Makes this the owner of the target. Whoever owned it before then writes and removes nothing.
- * @param seen its snapshots, if the caller has just listed them
+ * Makes `who` the target's owner. The previous owner then stops writing to and deleting from it.
+ * @param seen the target's snapshots, if the caller has just listed them
  */
 export async function claimTarget(
   store: FileRepository,

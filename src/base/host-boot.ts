@@ -1,4 +1,4 @@
-/** Names the current boot of this machine, and says how long ago it was. */
+/** Identifies this machine's current boot and reports its uptime. */
 import { existsSync, readFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { statField } from './core/proc-stat.ts';
@@ -7,7 +7,7 @@ const bootIdFile = '/proc/sys/kernel/random/boot_id';
 /** /proc counts in hundredths of a second. */
 const tickMs = 10;
 
-/** Undefined when the kernel names no boot, as on macOS. */
+/** Returns undefined if the kernel has no boot ID, as on macOS. */
 export function hostBootHere(): string | undefined {
   if (!existsSync(bootIdFile)) return undefined;
   // A host that is a container keeps its kernel when it reboots, but gets a new PID 1.

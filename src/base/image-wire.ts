@@ -1,6 +1,6 @@
 /**
- * How an image travels over a socket. The sender makes an `offer`. The receiver answers with `want`, and gets these
- * layers as compressed pieces. It may want more, and ends with `done`. Each end may send `error` instead.
+ * The image transfer protocol. The sender makes an `offer`. The receiver replies with `want` and gets those layers as
+ * compressed pieces. It may request more, and finishes with `done`. Either side may send `error` instead.
  */
 import { hash } from 'node:crypto';
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
@@ -29,11 +29,11 @@ import { Wire } from './wire.ts';
 
 /** The largest message is an offer. */
 export const wireMaxBytes = 2 * configMaxBytes;
-/** For an end that only has to read or write its disk. */
+/** The deadline for a peer that only has to read or write its disk. */
 export const pieceDeadlineMs = 60_000;
-/** For an end whose engine saves or loads an image, which it does in silence. */
+/** The deadline for a peer whose engine is saving or loading an image, which reports no progress. */
 export const engineDeadlineMs = 30 * 60_000;
-/** For the server. It may be busy with other cells, and has a deadline for each of them. */
+/** The deadline for the server, which may be busy with other cells and enforces its own deadline for each. */
 const serverDeadlineMs = 24 * 3_600_000;
 
 const size = z.number().int().min(0);
@@ -44,7 +44,7 @@ const messageSchema = z.discriminatedUnion('kind', [
     /** In base64. */
     config: z.string(),
     sizes: z.array(size).max(layersMax),
-    /** From a server: somebody pushed it. Otherwise it is a copy of an image from a registry. */
+    /** Set by a server if a user pushed the image. Otherwise it is a copy of a registry image. */
     isPushed: z.boolean().optional(),
   }),
   z.object({
@@ -52,9 +52,9 @@ const messageSchema = z.discriminatedUnion('kind', [
     parts: z.array(z.object({ digest: digestSchema, from: size.multipleOf(pieceBytes) })).max(layersMax),
   }),
   z.object({ kind: z.literal('done') }),
-  /** The first answer to a cell that asks for an image: whether the server looks for a copy. */
+  /** The first response to a cell's image request: whether the server is searching for a copy. */
   z.object({ kind: z.literal('search'), isOn: z.boolean() }),
-  /** To a client that pushes: how it has ended for one cell. */
+  /** Reports one cell's result to a pushing client. */
   z.object({ kind: z.literal('cell'), cellId: z.string(), bytes: size, error: z.string().optional() }),
   z.object({ kind: z.literal('error'), error: z.unknown() }),
 ]);
@@ -69,7 +69,7 @@ export class ImageWire {
   /** Aborts when the socket has ended. */
   readonly signal: AbortSignal = this.#ended.signal;
 
-  /** @param peer the other end, for messages */
+  /** @param peer the peer's name, for error messages */
   constructor(socket: Socket, peer: string, clock: Clock, signal?: AbortSignal) {
     this.#wire = new Wire(socket, messageSchema, {
       lost: () => this.#lost(),
@@ -85,7 +85,7 @@ export class ImageWire {
 
   async send(message: Message | Uint8Array, deadlineMs = serverDeadlineMs): Promise<void> {
     const sent = this.#wire.send(message);
-    // An end that has left may have said why.
+    // If sending fails, look for an error that the peer sent before disconnecting.
     await this.#inTime(
       deadlineMs,
       sent.catch(async () => {
@@ -94,7 +94,7 @@ export class ImageWire {
     );
   }
 
-  /** Throws the error of the other end, and `Unavailable` for everything unexpected. */
+  /** Rethrows the peer's error, and throws `Unavailable` for an unexpected message. */
   async receive<K extends Message['kind']>(
     kinds: readonly K[],
     deadlineMs = serverDeadlineMs,
@@ -104,14 +104,14 @@ export class ImageWire {
     return message as WireMessage<K>;
   }
 
-  /** It is still compressed. */
+  /** Returns the next piece, still compressed. */
   async receivePiece(deadlineMs = serverDeadlineMs): Promise<Uint8Array> {
     const message = await this.#inTime(deadlineMs, this.#wire.next());
     if (message instanceof Uint8Array) return message;
     throw this.#unexpected();
   }
 
-  /** Runs the work and closes. If the work throws, the other end learns why. */
+  /** Runs `work` and closes the connection. Sends any error to the peer. */
   async use<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work();
@@ -123,7 +123,7 @@ export class ImageWire {
     }
   }
 
-  /** Tells the other end why, and closes. The socket first sends what waits. */
+  /** Sends the error to the peer and closes. The socket flushes pending data first. */
   fail(error: unknown): void {
     this.#wire.sendError(error).catch(() => undefined);
     this.close();
@@ -173,7 +173,7 @@ export const offerOf = ({ config, layers }: ImageContent): WireMessage<'offer'> 
   sizes: layers.map(({ bytes }) => bytes),
 });
 
-/** Each end works out the id itself, so nobody has to believe the sender. */
+/** Each side computes the image ID itself instead of trusting the sender. */
 export const offered = ({ config, sizes }: WireMessage<'offer'>): ImageContent =>
   contentOf(Buffer.from(config, 'base64'), (_, place) => sizes[place]);
 
@@ -183,14 +183,17 @@ export const packedMaxBytes = pieceBytes + 2_048;
 const chunkSize = packedMaxBytes;
 const fastest = { chunkSize, params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
-/** Frees the data. `freeWhole` frees the result. It takes under a millisecond, and twice the CPU time in the thread pool. */
+/**
+ * Frees `data`. Free the result with `freeWhole`. Runs synchronously: it takes under 1 ms, and would use twice the CPU
+ * time in the thread pool.
+ */
 export function packPiece(data: Uint8Array): Uint8Array {
   const packed = zstdCompressSync(data, fastest);
   free(data);
   return packed;
 }
 
-/** Undefined when it is damaged. `free` frees the result. */
+/** Returns undefined if the piece is corrupt. Free the result with `free`. */
 export function unpackPiece(packed: Uint8Array, { bytes }: Piece): Uint8Array | undefined {
   try {
     const data = zstdDecompressSync(packed, { chunkSize, maxOutputLength: bytes });
@@ -208,7 +211,7 @@ export interface SendWatcher {
   onCell(end: WireMessage<'cell'>): void;
 }
 
-/** Offers an image to a server, and sends what it wants until it is done. */
+/** Offers an image to a server and sends the requested layers until the server is done. */
 export async function sendImage(
   wire: ImageWire,
   image: ImageContent,

@@ -3,7 +3,7 @@ import { type Clock, within } from './clock.ts';
 import { SkepError } from './core/errors.ts';
 import type { Socket } from './socket.ts';
 
-/** @param peer the other end, for messages */
+/** @param peer the peer's name, for error messages */
 export function incoming(socket: Socket, peer: string, clock: Clock, ms: number) {
   const from = patientIncoming(socket, peer);
   const late = () => new SkepError('Timeout', `received no data from ${peer} for ${ms / 1_000} s`);

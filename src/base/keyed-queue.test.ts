@@ -9,7 +9,7 @@ const gate = () => {
   return { open, passed };
 };
 
-it('runs one piece of work a key at a time, and only the newest of those that waited', async () => {
+it('runs one job per key at a time, and only the newest queued job', async () => {
   const queue = keyedQueue<string>(4, () => undefined);
   const first = gate();
   const ran: string[] = [];
@@ -25,7 +25,7 @@ it('runs one piece of work a key at a time, and only the newest of those that wa
   expect(ran).toEqual(['a1', 'b1', 'a3']);
 });
 
-it('never runs more than its bound', async () => {
+it('never exceeds its concurrency limit', async () => {
   const queue = keyedQueue<number>(2, () => undefined);
   let now = 0;
   let most = 0;
@@ -40,7 +40,7 @@ it('never runs more than its bound', async () => {
   expect(most).toBe(2);
 });
 
-it('goes on after work that throws, and hands the error over', async () => {
+it("reports a job's error and continues", async () => {
   const errors: unknown[] = [];
   const queue = keyedQueue<string>(1, (_key, error) => errors.push(error));
   const ran: string[] = [];

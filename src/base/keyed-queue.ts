@@ -1,18 +1,18 @@
 /**
- * Runs work for keys: one piece at a time for each key, and a limited number in all. While a key is busy, only its
- * newest work waits, because that knows the latest state.
+ * Runs one job per key at a time, with an overall concurrency limit. While a key is busy, only its newest job stays
+ * queued, because that has the latest state.
  */
 
 export interface KeyedQueue<K> {
-  /** Runs `work` as soon as no other work for this key runs. It replaces work that waits for the key. */
+  /** Runs `work` once the key is idle, replacing any job already queued for it. */
   push(key: K, work: () => Promise<void>): void;
-  /** Number of keys with work that runs or waits. */
+  /** The number of running and queued jobs. */
   readonly size: number;
-  /** Resolves when nothing runs and nothing waits. */
+  /** Resolves when no jobs are running or queued. */
   idle(): Promise<void>;
 }
 
-/** `onError` gets the errors of the work. The queue then continues. */
+/** Passes job errors to `onError` and continues. */
 export function keyedQueue<K>(concurrency: number, onError: (key: K, error: unknown) => void): KeyedQueue<K> {
   const waiting = new Map<K, () => Promise<void>>();
   const running = new Set<K>();

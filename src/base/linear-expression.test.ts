@@ -21,11 +21,11 @@ test.each([
   ['.*a.*b', 'unbounded'],
   ['(x{2}){9}', 'unbounded'],
   ['a?a?a?a?a?a?a?a?a?', 'unbounded'],
-] as const)('%s costs %s', (source, cost) => {
+] as const)('classifies %s as %s', (source, cost) => {
   expect(costOf(source)).toBe(cost);
 });
 
-describe('both engines find the same', () => {
+describe('both engines return the same matches', () => {
   const line = 'GET /api/v1/items 200 12ms user=alice é世 user=bob';
   test.each(['user=\\w+', '(user=[a-z]+ ?)+', 'GET .* \\d+ .*ms', 'ALICE', 'alice', '世.*b', '^get'])(
     '%s',
@@ -45,29 +45,29 @@ describe('both engines find the same', () => {
 });
 
 test.each(['(a+)+$', '(a|aa)+$', '(.*a){20}', 'a*a*a*a*a*b', 'a.*b'])(
-  '%s ends on a long line that is made to hang it',
+  '%s terminates on a long pathological input',
   (source) => {
     const found = expressionOf(source, linear);
-    // Hangs for hours in JavaScript's engine: that it ends at all is what is tested.
+    // JavaScript's engine would hang for hours, so the test is that this terminates.
     expect(found.test(`${'a'.repeat(16_000)}!`)).toBe(source === '(.*a){20}');
   },
 );
 
-test('without the other engine what may hang is looked for as it stands', () => {
+test('without RE2, matches an unsafe pattern literally', () => {
   const found = expressionOf('(a+)+$', undefined);
   expect(found.isLiteral).toBe(true);
   expect(found.test('says (A+)+$ here')).toBe(true);
   expect(found.test('aaa')).toBe(false);
 });
 
-test('without the other engine one repetition is looked for in the beginning of a line', () => {
+test('without RE2, matches a quadratic pattern only near the start of a line', () => {
   const found = expressionOf('a.*b', undefined);
   expect(found.isLiteral).toBe(false);
   expect(found.test(`a${'-'.repeat(500)}b`)).toBe(true);
   expect(found.test(`a${'-'.repeat(20_000)}b`)).toBe(false);
 });
 
-test.each(['(', 'a{2', '[', '(?', `${'a'.repeat(301)}`])('%s is looked for as it stands', (source) => {
+test.each(['(', 'a{2', '[', '(?', `${'a'.repeat(301)}`])('matches %s literally', (source) => {
   const found = expressionOf(source, linear);
   const text = `x${source}y`;
   expect(found.test(text)).toBe(true);

@@ -1,7 +1,4 @@
-/**
- * The regular expressions of RE2. Their time grows only in proportion to the text, so no expression can block the
- * screen.
- */
+/** RE2 regular expressions. Matching takes linear time, so no pattern can freeze the UI. */
 import type { RE2JS } from 're2js';
 import type { CompileLinear } from './core/expression.ts';
 

@@ -9,7 +9,7 @@ export interface Log {
   info(event: string, fields?: LogFields): void;
   warn(event: string, fields?: LogFields): void;
   error(event: string, fields?: LogFields): void;
-  /** The same log, with these fields on every record. */
+  /** Returns a logger that adds these fields to every record. */
   with(fields: LogFields): Log;
 }
 

@@ -26,7 +26,7 @@ function harness(pass: (cause: { sweep: boolean }) => Promise<void> = async () =
 }
 
 describe('the level-triggered loop', () => {
-  it('passes at once, then sweeps at its interval', async () => {
+  it('runs a pass immediately, then sweeps at its interval', async () => {
     const { clock, passes, stop, loop } = harness();
     await clock.advance(60_500);
     expect(passes).toEqual([
@@ -38,7 +38,7 @@ describe('the level-triggered loop', () => {
     await loop.done;
   });
 
-  it('in a hurry it passes at once after a quiet time, and gathers what follows', async () => {
+  it('hurry runs a pass immediately when idle, and debounces later calls', async () => {
     const { clock, passes, stop, loop } = harness();
     for (const waitMs of [500, 10, 10]) {
       await clock.advance(waitMs);
@@ -60,7 +60,7 @@ describe('the level-triggered loop', () => {
     await loop.done;
   });
 
-  it('gathers a burst of wakes into one pass', async () => {
+  it('coalesces a burst of wakes into one pass', async () => {
     const { clock, passes, loop } = harness();
     await clock.advance(100);
     for (let i = 0; i < 5; i++) {
@@ -97,7 +97,7 @@ describe('the level-triggered loop', () => {
     expect(passes).toHaveLength(2);
   });
 
-  it('tries a failed pass again without being woken', async () => {
+  it('retries a failed pass without a wake', async () => {
     let failures = 3;
     const { clock, passes } = harness(async () => {
       if (failures-- > 0) throw new Error('no store');
@@ -106,7 +106,7 @@ describe('the level-triggered loop', () => {
     expect(passes.length).toBe(4);
   });
 
-  it('ends with its signal, even in the middle of a sleep', async () => {
+  it('stops on abort, even while sleeping', async () => {
     const { clock, stop, loop } = harness();
     await clock.advance(10);
     stop.abort();

@@ -16,20 +16,20 @@ export interface LoopOptions {
   readonly signal: AbortSignal;
   /** A full pass at least this often. */
   readonly everyMs: number;
-  /** The full passes keep to the beat of the process: see `toNextBeat`. For loops that run all the time. */
+  /** Aligns full passes with the process's other timers; see `toNextBeat`. For loops that run constantly. */
   readonly isOnBeat?: boolean;
-  /** A wake waits this long for more of them … */
+  /** How long to wait for more wakes before running a pass. */
   readonly debounceMs: number;
-  /** … but never longer than this after the first. */
+  /** The maximum delay between the first wake and its pass. */
   readonly maxDelayMs: number;
   /** `sweep` is true on the first pass, and when the interval caused the pass. */
   pass(cause: { readonly sweep: boolean }): Promise<void>;
 }
 
 export interface Loop {
-  /** Asks for a pass soon. You may call it from anywhere, as often as you like. */
+  /** Requests a pass soon. Safe to call at any time and any rate. */
   wake(): void;
-  /** The same, but after a quiet time the pass begins at once. */
+  /** Like `wake`, but starts the pass immediately if the loop has been idle. */
   hurry(): void;
   /** Resolves once the signal has aborted and the last pass has ended. */
   readonly done: Promise<void>;
@@ -50,14 +50,14 @@ export function startLoop(options: LoopOptions): Loop {
     hurry();
   };
 
-  /** Waits until there is an event or the interval is over; true for the interval. */
+  /** Waits for a wake or the end of the interval. Returns true if the interval elapsed. */
   async function idle(untilMs: number): Promise<boolean> {
     if (woken) return false;
     const leftMs = untilMs - options.clock.monotonic();
     return leftMs <= 0 || (await rest.take(leftMs));
   }
 
-  /** Waits for more events, but never too long after the first one. */
+  /** Debounces wakes, for at most `maxDelayMs` after the first. */
   async function settle(): Promise<void> {
     const latest = wokenAt + options.maxDelayMs;
     do {

@@ -1,6 +1,6 @@
 import { accessSync, constants } from 'node:fs';
 
-/** False for a path that is missing, too. */
+/** Whether the path is writable. Returns false if it does not exist. */
 export function mayWrite(path: string): boolean {
   try {
     accessSync(path, constants.W_OK);

@@ -1,14 +1,14 @@
-/** Merges sources by a rank, such as a time. Each source keeps its own order, also where its ranks go back. */
+/** Merges sources by a rank, such as a timestamp. Each source keeps its own order, even where its ranks decrease. */
 
 export interface Batch<T> {
-  /** No item of it has a lower rank. */
+  /** A lower bound on the ranks in this batch. */
   readonly lowest: number;
-  /** Called only when the merge has come so far. */
+  /** Called only when the merge reaches this batch. */
   items(): readonly T[];
 }
 
 export interface BatchSource<T> {
-  /** No item of it has a lower rank. It is not opened before the merge has come so far. */
+  /** A lower bound on the source's ranks. The source is opened only when the merge reaches it. */
   readonly lowest: number;
   open(): AsyncIterator<Batch<T>>;
 }
@@ -22,7 +22,7 @@ interface Cursor<T> {
   at: number;
 }
 
-/** Yields what it has before each wait for a source. So it holds one batch of each open source at most. */
+/** Yields merged items before each wait for a source, so it buffers at most one batch per open source. */
 export async function* mergeBatches<T>(
   sources: readonly BatchSource<T>[],
   rankOf: (item: T) => number,

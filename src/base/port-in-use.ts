@@ -3,7 +3,7 @@ import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 import type { Protocol } from '../model/service.ts';
 
-/** Binds it for a moment. Other errors, as on a host without IPv6, say nothing about the port. */
+/** Briefly binds the port. Errors other than EADDRINUSE, as on a host without IPv6, are ignored. */
 export function isPortInUse(
   port: number,
   host: '0.0.0.0' | '::',

@@ -17,7 +17,7 @@ test.each([
   ['Latin-1 without a last newline', Buffer.from('A=1\n\nB=café', 'latin1'), /^f:3: invalid/],
   ['UTF-16 without a byte-order mark', Buffer.from(text, 'utf16le'), /^f is not UTF-8 text/, 'UTF-16LE'],
   ['UTF-16, big end first', Buffer.from(text, 'utf16le').swap16(), /^f is not UTF-8 text/, 'UTF-16BE'],
-])('%s is refused, with what to type', async (_, bytes, message, encoding = 'ISO-8859-1') => {
+])('rejects %s and suggests an iconv command', async (_, bytes, message, encoding = 'ISO-8859-1') => {
   const { code, hint, message: said } = await refusal((async () => decodeText(bytes, 'f'))());
   expect([code, said, hint]).toEqual([
     'InvalidConfig',
@@ -26,5 +26,4 @@ test.each([
   ]);
 });
 
-test('a file without an end is refused', () =>
-  expect(() => readText('/dev/zero')).toThrow('larger than 32 MiB'));
+test('rejects an endless file', () => expect(() => readText('/dev/zero')).toThrow('larger than 32 MiB'));

@@ -29,9 +29,9 @@ export function readText(path: string): string {
 }
 
 /**
- * UTF-8, or UTF-16 with a byte-order mark; the mark is left out, and the line ends of old Macs become newlines. Throws
- * `InvalidConfig` for anything else, without repeating what the file holds.
- * @param name of the file, for the refusal
+ * Decodes UTF-8, or UTF-16 with a byte-order mark. Strips the mark and converts classic Mac line endings. Throws
+ * `InvalidConfig` for anything else, without echoing the content.
+ * @param name the file name, for error messages
  */
 export function decodeText(bytes: Uint8Array, name: string): string {
   const encoding = encodingOf(bytes);

@@ -1,6 +1,6 @@
 /**
- * Runs a program that moves much data. It ends the program when the signal aborts, and settles only after its end.
- * For a program that only answers, see short-program.ts.
+ * Runs a program that streams a lot of data. Stops it when the signal aborts, and settles only after it exits. See
+ * short-program.ts for quick commands.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,28 +15,28 @@ export interface ProgramOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly cwd?: string | undefined;
-  /** Besides these, it gets only `PATH`. */
+  /** Extra environment variables. Only `PATH` is inherited. */
   readonly env?: Readonly<Record<string, string>> | undefined;
   readonly input?: AsyncIterable<Uint8Array> | undefined;
-  /** The program waits while this does. */
+  /** Awaited for each chunk, which applies backpressure to the program. */
   readonly onOutput?: ((chunk: Buffer) => Promise<void> | void) | undefined;
-  /** Gets its standard error as it comes. If this throws, the program is ended. */
+  /** Receives stderr as it arrives. If this throws, the program is stopped. */
   readonly onStderr?: ((chunk: Buffer) => void) | undefined;
-  /** Throws `error` when the program has read next to nothing for so long. */
+  /** Fails with `error` if the program reads almost nothing for `ms`. */
   readonly silence?: { readonly ms: number; readonly error: Error } | undefined;
 }
 
 export interface ProgramEnd {
-  /** -1: a signal has ended it. */
+  /** -1 if the program was killed by a signal. */
   readonly status: number;
   /** The end of its standard error. */
   readonly stderr: string;
 }
 
 const stderrMaxChars = 4_096;
-/** After SIGINT restic removes its lock. */
+/** The time between SIGINT and SIGKILL, which lets restic remove its lock. */
 const graceMs = 5_000;
-/** A program that only waits still reads a few bytes now and then. */
+/** The minimum that counts as progress, because an idle program still reads a few bytes. */
 const progressBytes = 32 * 1_024;
 
 /** Throws `InvalidConfig` when the program is not installed. */
@@ -77,7 +77,7 @@ export async function runProgram(
       fail(error);
     }
   });
-  // A program that ends early closes its input. Its status then says why.
+  // Ignore write errors: a program that exits early closes stdin, and its status has the reason.
   pipeline(reporting(input, fail), child.stdin).catch(() => undefined);
   const reading = (async () => {
     for await (const chunk of child.stdout) if (!ending.aborted) await onOutput?.(chunk as Buffer);
@@ -107,7 +107,7 @@ async function untilSilent(
 ): Promise<boolean> {
   for (let before = 0; await pause(clock, ms, signal); ) {
     const counts = await readFile(`/proc/${pid}/io`, 'utf8').catch(() => '');
-    // On a kernel without these counts it is NaN, and the program never counts as silent.
+    // NaN on kernels without I/O accounting, so the program is never considered stalled.
     const read = Number(/^rchar: (\d+)/.exec(counts)?.[1]);
     if (read - before < progressBytes) return true;
     before = read;
@@ -115,7 +115,7 @@ async function untilSilent(
   return false;
 }
 
-/** Calls `onLine` for each whole line of the chunks that the result gets. */
+/** Returns a chunk handler that calls `onLine` for each complete line. */
 export function inLines(onLine: (line: string) => void, end = '\n'): (chunk: Buffer) => void {
   let rest = '';
   return (chunk) => {

@@ -6,11 +6,11 @@ import { outputOfFailure, ProgramError, runShortProgram, type ShortProgramOption
 const sh = (script: string, options: Partial<ShortProgramOptions> = {}) =>
   runShortProgram('/bin/sh', ['-c', script], { deadlineMs: 60_000, ...options });
 
-test('a program gets its input, and both streams come back', async () => {
+test('passes stdin and returns stdout and stderr', async () => {
   expect(await sh('cat; echo note >&2', { input: 'grün' })).toEqual({ stdout: 'grün', stderr: 'note\n' });
 });
 
-test('without input a program reads the end at once, and it need not read what it gets', async () => {
+test('closes stdin if there is no input, and tolerates unread input', async () => {
   expect((await sh('cat')).stdout).toBe('');
   expect((await sh('echo done', { input: 'x'.repeat(1_000_000) })).stdout).toBe('done\n');
 });
@@ -31,7 +31,7 @@ test('a failure has the status and the output', async () => {
   expect(outputOfFailure(new Error('other'))).toEqual({ stdout: '', stderr: '' });
 });
 
-test('a missing program is ENOENT', async () => {
+test('a missing program fails with ENOENT', async () => {
   expect(await runShortProgram('/no/such/program', [], { deadlineMs: 60_000 }).catch(errnoOf)).toBe('ENOENT');
 });
 
@@ -40,7 +40,7 @@ test('the deadline ends a program that ignores SIGTERM', async () => {
   await expect(late).rejects.toMatchObject({ isLate: true, signal: 'SIGKILL' });
 });
 
-test('a program that something else kills is not late', async () => {
+test('does not report a timeout for a program killed by something else', async () => {
   await expect(sh('kill -KILL $$')).rejects.toMatchObject({
     code: undefined,
     signal: 'SIGKILL',
@@ -52,7 +52,7 @@ test('too much output is a failure', async () => {
   await expect(sh('echo 12345678', { maxOutputBytes: 4 })).rejects.toThrow('maxBuffer');
 });
 
-test('an abort throws its reason, also before the start', async () => {
+test('throws the abort reason, even if aborted before the start', async () => {
   const stop = new AbortController();
   const reason = new Error('enough');
   const running = sh('exec sleep 100', { signal: stop.signal });

@@ -1,15 +1,15 @@
-/** The one way to run a program that answers and ends. For one that moves much data, see run-program.ts. */
+/** The standard way to run a short-lived program and collect its output. See run-program.ts for streaming. */
 import type { ExecFileException } from 'node:child_process';
 
 export interface ShortProgramOptions {
-  /** Then the program is killed. */
+  /** The program is killed after this time. */
   readonly deadlineMs: number;
   readonly signal?: AbortSignal | undefined;
-  /** Its whole environment. Absent: that of this process. */
+  /** The program's entire environment. Defaults to that of this process. */
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
   readonly cwd?: string | undefined;
   readonly input?: string | undefined;
-  /** Of each stream. A program that prints more is killed. */
+  /** The limit per output stream. A program that exceeds it is killed. */
   readonly maxOutputBytes?: number | undefined;
 }
 
@@ -20,7 +20,7 @@ export interface ProgramOutput {
 
 /** A program did not start, or did not end with status 0. The message has its command line and its standard error. */
 export class ProgramError extends Error implements ProgramOutput {
-  /** Its exit status, or why it could not run, such as `ENOENT`. Undefined: a signal has ended it. */
+  /** The exit status, or a spawn error such as `ENOENT`. Undefined if killed by a signal. */
   readonly code: number | string | undefined;
   readonly signal: string | undefined;
   /** It was killed at its deadline. */
@@ -49,7 +49,7 @@ export function runShortProgram(
   args: readonly string[],
   { deadlineMs, signal, env, cwd, input = '', maxOutputBytes = usualMaxOutputBytes }: ShortProgramOptions,
 ): Promise<ProgramOutput> {
-  // Every command loads this file, and few start a program.
+  // Loaded lazily, because every command imports this file but few start a program.
   const { execFile } = process.getBuiltinModule('node:child_process');
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
@@ -59,7 +59,7 @@ export function runShortProgram(
       if (failure === null) resolve({ stdout, stderr });
       else reject(signal?.aborted ? (signal.reason as Error) : new ProgramError(failure, { stdout, stderr }));
     });
-    // A program that ends early closes its input. Its status says why.
+    // Ignore write errors: a program that exits early closes stdin, and its status has the reason.
     child.stdin?.on('error', () => undefined).end(input);
   });
 }

@@ -12,17 +12,17 @@ export interface SocketEnd {
 
 export interface Socket {
   /**
-   * Queues a message, and resolves when the connection has taken it. If you await it, a slow reader slows you down.
-   * You may then reuse its memory. Rejects with `Unavailable` when the socket has ended.
+   * Queues a message and resolves once the connection has accepted it, after which its memory may be reused. Await it
+   * for backpressure. Rejects with `Unavailable` if the socket is closed.
    */
   send(data: string | Uint8Array): Promise<void>;
-  /** Bytes that wait to be sent. */
+  /** Bytes queued for sending. */
   readonly pendingBytes: number;
-  /** The messages in their order, for one reader. While nobody reads, the sender must wait. */
+  /** Incoming messages in order, for a single reader. The sender blocks while they go unread. */
   readonly messages: AsyncIterable<string | Uint8Array>;
-  /** Asks the peer for an answer. True when anything comes from it, false when the socket has ended. */
+  /** Pings the peer. Resolves to true on any response, or to false if the socket closes. */
   ping(): Promise<boolean>;
-  /** Ends the socket. You may call it again. */
+  /** Closes the socket. Safe to call more than once. */
   close(code?: number, reason?: string): void;
   /** Resolves when it has ended, for whatever reason. */
   readonly closed: Promise<SocketEnd>;
@@ -45,7 +45,7 @@ export type Dial = (
   },
 ) => Promise<Socket>;
 
-/** Where a cell waits for the one socket of a copy, and the key of that socket. */
+/** The address where a cell listens for a copy's connection, and its pre-shared key. */
 export interface DirectTarget {
   readonly address: string;
   readonly port: number;
@@ -53,15 +53,15 @@ export interface DirectTarget {
 }
 
 export interface DirectListener extends Omit<DirectTarget, 'address'> {
-  /** Stops listening, and returns the socket if it has come. It has when `dial` has returned. */
+  /** Stops listening and returns the accepted socket, if any. One is available once the peer's `dial` has returned. */
   take(): Socket | undefined;
-  /** Also ends the socket. */
+  /** Stops listening and closes the accepted socket. */
   close(): void;
 }
 
 /** Sockets between two cells. base/node/direct-sockets.ts implements it. */
 export interface DirectSockets {
-  /** Makes a new key, and takes the first peer that knows it. */
+  /** Generates a key and accepts the first peer that has it. */
   listen(address: string): Promise<DirectListener>;
   dial(target: DirectTarget, signal: AbortSignal): Promise<Socket>;
 }

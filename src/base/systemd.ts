@@ -1,4 +1,4 @@
-/** What this process knows of systemd. */
+/** Detects systemd. */
 import { existsSync } from 'node:fs';
 
 /** Whether systemd runs this process as a unit. Then it can run the agent's helpers too. */

@@ -1,17 +1,17 @@
-/** One end of a forwarded connection. Each direction ends by itself, as in TCP. */
+/** One side of a forwarded connection. Each direction closes independently, as in TCP. */
 import type { Socket } from 'node:net';
 import { freeing, gathered } from './buffers.ts';
 import { SkepError } from './core/errors.ts';
 
 /** A reset by the peer is thrown as `Cancelled`. */
 export interface Pipe {
-  /** Each chunk lasts only until the next. */
+  /** Each chunk is valid only until the next one is read. */
   readonly output: AsyncIterable<Uint8Array>;
   /** Resolves when the kernel has taken the data. */
   write(data: Uint8Array): Promise<void>;
-  /** The peer reads the end, and may still send. */
+  /** Half-closes the connection. The peer reads EOF and may still send. */
   end(): void;
-  /** The peer gets an error, so that it does not take what it has read for everything. */
+  /** Resets the connection, so that the peer does not mistake partial data for the whole stream. */
   reset(): void;
 }
 
@@ -20,7 +20,7 @@ export const wasReset = (cause?: unknown): SkepError =>
 
 /** @param socket made with `allowHalfOpen` */
 export function tcpPipe(socket: Socket): Pipe {
-  // The next read or write reports it.
+  // The next read or write reports the error.
   socket.on('error', () => undefined);
   async function* output(): AsyncGenerator<Uint8Array> {
     try {

@@ -4,7 +4,7 @@ import { errorBodyOf, errorFromBody } from './core/errors.ts';
 import { readJson } from './core/read-json.ts';
 import type { Socket } from './socket.ts';
 
-/** Each protocol has its own words for these. */
+/** Error factories, so that each protocol can use its own wording. */
 export interface WireErrors {
   readonly lost: () => Error;
   readonly unexpected: () => Error;

@@ -1,4 +1,4 @@
-/** Asks cells, through a server, what their doctors find. */
+/** Fetches doctor results from cells through a server. */
 
 import { type CellDoctor, cellDoctorSchema, check } from '../api/status/doctor-shapes.ts';
 import { type Clock, withDeadline } from '../base/clock.ts';
@@ -13,14 +13,11 @@ export interface AskCells {
   readonly signal: AbortSignal;
 }
 
-/** How many cells are asked at once. */
+/** The number of cells queried concurrently. */
 const askedAtOnce = 16;
 const answerDeadlineMs = 15_000;
 
-/**
- * The answers in the order of `cells`. A cell that does not answer gets a finding that says so. Throws only the reason
- * of the signal.
- */
+/** Returns results in the order of `cells`. An unresponsive cell gets a failed check. Throws only on abort. */
 export async function askCellDoctors(asking: AskCells, cells: readonly CellId[]): Promise<CellDoctor[]> {
   const found: CellDoctor[] = [];
   let next = 0;

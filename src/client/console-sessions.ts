@@ -7,7 +7,7 @@ import type { CellId } from '../model/ids.ts';
 import type { Client } from './client.ts';
 import { readData, readStream, sendControl } from './stream.ts';
 
-/** How many cells are asked at once. */
+/** The number of cells queried concurrently. */
 const askedAtOnce = 16;
 const answerDeadlineMs = 5_000;
 
@@ -23,7 +23,7 @@ export interface ConsoleLists {
   readonly failures: readonly { readonly cell: CellId; readonly error: unknown }[];
 }
 
-/** Asks each cell. Those that do not answer within 5 s are among the failures. Throws only the reason of the signal. */
+/** Queries each cell, listing those that do not respond within 5 s as failures. Throws only on abort. */
 export async function listConsoles(asking: Asking, cells: readonly CellId[]): Promise<ConsoleLists> {
   const waiting = [...cells];
   const lists: ConsoleList[] = [];
@@ -60,8 +60,8 @@ function askCell({ client, clock, signal }: Asking, cell: CellId): Promise<Conso
 }
 
 /**
- * Ends a session and the program in it, even if somebody uses it. Resolves when it has ended. Throws `ResourceNotFound`
- * when there is no such session, and `Unavailable` when the connection was lost before.
+ * Closes a session and its program, even if it is in use, and waits for it to end. Throws `ResourceNotFound` for an
+ * unknown session, and `Unavailable` if the connection is lost first.
  */
 export async function closeConsole(
   { client, signal }: Pick<Asking, 'client' | 'signal'>,

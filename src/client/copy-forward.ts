@@ -10,11 +10,11 @@ export type Notice = Extract<Control, { kind: 'notice' }>;
 
 export interface DataStream {
   readonly opened: Extract<Control, { kind: 'opened' }>;
-  /** The data of the cell until its `endInput` or `exit`. Throws its error, and `LostStream`. */
+  /** Yields the cell's data until `endInput` or `exit`. Throws the cell's error or `LostStream`. */
   read(): AsyncGenerator<Uint8Array>;
   /** Resolves when the cell has done everything. Throws as `read` does. */
   done(): Promise<void>;
-  /** Sends all chunks, and then `endInput`. It only stops when the stream has ended, because `read` says why. */
+  /** Sends all chunks, then `endInput`. Stops without throwing if the stream ends, because `read` reports why. */
   send(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   close(): void;
 }

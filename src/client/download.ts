@@ -1,14 +1,14 @@
-/** One GET whose answer is bytes. It reads only as fast as the caller. */
+/** Streams the body of a GET request, with backpressure. */
 import type { IncomingMessage } from 'node:http';
 import { connectionError } from '../base/connection-error.ts';
 import { errorFromBody, SkepError } from '../base/core/errors.ts';
 import { type Endpoint, starter } from './request.ts';
 
-/** A server that sends nothing for so long counts as lost. */
+/** The download fails if the server sends nothing for this long. */
 const silenceMs = 30_000;
 const errorMaxBytes = 64 * 1024;
 
-/** Resolves when the server begins to send. Throws its refusal, or why the connection failed. */
+/** Resolves when the response starts. Throws the server's error or a connection error. */
 export async function beginDownload(
   endpoint: Endpoint,
   path: string,
@@ -20,7 +20,7 @@ export async function beginDownload(
   return response;
 }
 
-/** Throws why the connection failed. It ends early when the server does. */
+/** Throws on a connection error. Ends early if the server ends the response early. */
 export async function* downloadBytes(
   endpoint: Endpoint,
   response: IncomingMessage,

@@ -14,7 +14,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** An editor of a few lines of shell; its last argument is the file. */
+/** Creates a shell script that acts as an editor. Its last argument is the file. */
 function editor(script: string): string {
   const path = join(folder, 'an editor');
   writeFileSync(path, `#!/bin/sh\nfor file; do :; done\n${script}\n`);
@@ -25,14 +25,14 @@ function editor(script: string): string {
 const leftOver = (): readonly string[] =>
   readdirSync(tmpdir()).filter((name) => name.startsWith('skep-edit-'));
 
-test('the first editor that is set is taken', () => {
+test('prefers SKEP_EDITOR, then VISUAL, then EDITOR, then vi', () => {
   expect(editorOf({})).toBe('vi');
   expect(editorOf({ EDITOR: 'nano', VISUAL: '' })).toBe('nano');
   expect(editorOf({ EDITOR: 'nano', VISUAL: 'code -w' })).toBe('code -w');
   expect(editorOf({ EDITOR: 'nano', VISUAL: 'code -w', SKEP_EDITOR: 'ed' })).toBe('ed');
 });
 
-test('what it saved comes back, and no file stays', async () => {
+test('returns the saved text and removes the temporary file', async () => {
   const before = leftOver();
   expect(await editText(editor('echo "b: 2" >> "$file"'), 'a: 1\n', '.yaml')).toBe('a: 1\nb: 2\n');
   expect(leftOver()).toEqual(before);
@@ -45,12 +45,12 @@ test('text that is not in UTF-8 is refused, and its file kept', async () => {
   rmSync(dirname(path), { recursive: true });
 });
 
-test('the file has its suffix, and nobody else may read it', async () => {
+test('creates the file with the given suffix and owner-only permissions', async () => {
   const text = await editText(editor('{ basename "$file"; stat -c %a "$file"; } > "$file"'), '', '.yaml');
   expect(text).toBe('edit.yaml\n600\n');
 });
 
-test('nothing saved is nothing changed', async () => {
+test('returns undefined if the text is unchanged', async () => {
   expect(await editText(editor('true'), 'a: 1\n', '.yaml')).toBeUndefined();
 });
 
@@ -58,21 +58,21 @@ test('an editor may have arguments', async () => {
   expect(await editText(`${editor('echo "$1" > "$file"')} --wait`, '', '.txt')).toBe('--wait\n');
 });
 
-test('an editor that ends with an error, as :cq does, changes nothing', async () => {
+test('cancels if the editor exits with an error, as with :cq', async () => {
   const edit = editText(editor('echo x > "$file"; exit 1'), '', '.txt');
   await expect(edit).rejects.toMatchObject({ code: 'Cancelled', message: expect.stringMatching(/status 1/) });
 });
 
-test('Ctrl-C is for the editor: what it saves after it counts', async () => {
-  // The whole group hears it; here the shell that waits for the editor does.
+test('keeps what the editor saves after Ctrl-C', async () => {
+  // Ctrl-C signals the whole process group. Here, signal the shell that waits for the editor.
   expect(await editText('kill -INT $$; printf saved >', 'a', '.txt')).toBe('saved');
 });
 
-test('an editor that is killed changes nothing', async () => {
+test('cancels if the editor is killed', async () => {
   await expect(editText(editor('kill -9 $$'), '', '.txt')).rejects.toMatchObject({ code: 'Cancelled' });
 });
 
-test('an editor that is not there says what to do', async () => {
+test('suggests setting EDITOR if the editor is not found', async () => {
   const before = leftOver();
   await expect(editText(join(folder, 'none'), '', '.txt')).rejects.toMatchObject({
     code: 'InvalidConfig',
@@ -81,6 +81,6 @@ test('an editor that is not there says what to do', async () => {
   expect(leftOver()).toEqual(before);
 });
 
-test('an editor that takes the file away changes nothing', async () => {
+test('cancels if the editor deletes the file', async () => {
   await expect(editText(editor('rm "$file"'), 'a', '.txt')).rejects.toMatchObject({ code: 'Cancelled' });
 });

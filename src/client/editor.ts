@@ -6,14 +6,15 @@ import { join } from 'node:path';
 import { SkepError } from '../base/core/errors.ts';
 import { decodeText } from '../base/read-text.ts';
 
-/** Which editor, in the order that git and kubectl have: the first that is set. May have arguments: `code -w`. */
+/** Chooses the editor from the environment, like git and kubectl. The value may include arguments, as in `code -w`. */
 export function editorOf(env: Readonly<Record<string, string | undefined>>): string {
   return env['SKEP_EDITOR'] || env['VISUAL'] || env['EDITOR'] || 'vi';
 }
 
 /**
- * The text as it was saved; undefined when it is as it was. Throws `InvalidConfig` when the editor cannot be started,
- * `Cancelled` when it exits with an error, as `:cq` does. Text in another encoding than UTF-8 is refused and its file kept.
+ * Returns the saved text, or undefined if it is unchanged. Throws `InvalidConfig` if the editor cannot start, and
+ * `Cancelled` if it exits with an error, as with `:cq`. Text in an unsupported encoding is rejected, and its file is
+ * kept.
  */
 export async function editText(editor: string, text: string, suffix: string): Promise<string | undefined> {
   const folder = await mkdtemp(join(tmpdir(), 'skep-edit-'));
@@ -48,8 +49,8 @@ async function readSaved(editor: string, path: string): Promise<Uint8Array> {
 
 function runEditor(editor: string, path: string): Promise<void> {
   return new Promise((resolve, reject) => {
-    // A shell takes the editor apart as the operator wrote it; the path is an argument and not part of the line.
-    // It does not end by Ctrl-C, as an editor does not: then only the editor's own end counts.
+    // A shell parses the editor command, with the path passed as an argument. The shell survives Ctrl-C, as editors do,
+    // so only the editor's exit status matters.
     const line = `trap : INT QUIT; ${editor} "$1"`;
     const child = spawn('/bin/sh', ['-c', line, 'sh', path], { stdio: 'inherit' });
     child.on('error', (error) => reject(unusable(editor, error.message)));

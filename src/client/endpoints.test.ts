@@ -1,4 +1,4 @@
-/** Of several servers: those that refuse, and those that take a connection and hang, are passed over. */
+/** Tests failover between servers that refuse connections or hang. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../test/kit/api-server.ts';
@@ -34,7 +34,7 @@ const hungAddress = (): string => {
 const clientOf = (...servers: string[]): Client => createClient({ servers, dial: wsDial, clock });
 const connections = (count: number): Promise<void> => eventually(() => expect(held).toHaveLength(count));
 
-test('one that hangs is passed over after two seconds, and not asked by the next call', async () => {
+test('skips a hung server after two seconds, and avoids it on the next call', async () => {
   const client = clientOf(hungAddress(), good.tcpClient.address);
   const answer = client.call('version', {}, { signal });
   await connections(1);
@@ -61,7 +61,7 @@ test('a read costs one request, however many servers there are', async () => {
   expect(lines).toEqual(['GET /v1/status']);
 });
 
-test('a change is never sent to one that hangs', async () => {
+test('never sends a write to a hung server', async () => {
   const client = clientOf(hungAddress(), good.tcpClient.address);
   const written: string[] = [];
   hung.on('connection', (socket: Socket) => socket.on('data', (data) => written.push(String(data))));
@@ -76,7 +76,7 @@ test('a change is never sent to one that hangs', async () => {
   expect(written.join('')).toMatch(/^GET \/v1\/version /);
 });
 
-test('when none answers every reason is told', async () => {
+test("reports every server's error if none responds", async () => {
   const client = clientOf(refusing, hungAddress());
   const answer = client.call('version', {}, { signal });
   const told = expect(answer).rejects.toMatchObject({
@@ -88,7 +88,7 @@ test('when none answers every reason is told', async () => {
   await told;
 });
 
-test('a server that dies later is left by the call after the one that noticed', async () => {
+test('switches servers on the call after a failure', async () => {
   const other = await startApiServer();
   const client = clientOf(other.tcpClient.address, good.tcpClient.address);
   await client.call('version', {}, { signal });
@@ -97,7 +97,7 @@ test('a server that dies later is left by the call after the one that noticed', 
   expect(await client.call('version', {}, { signal })).toMatchObject({ server: 'host-a' });
 });
 
-test('a read that is only slow does not wait for the test of its server', async () => {
+test('returns a slow read without waiting for the server probe', async () => {
   const client = clientOf(hungAddress(), good.tcpClient.address);
   const answer = client.call('version', {}, { signal });
   await connections(1);

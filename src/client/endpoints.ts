@@ -41,11 +41,11 @@ function endpointOf(text: string, tls: ClientOptions['tls'], tunnel: ClientOptio
 const tryDeadlineMs = 2_000;
 /** How long to wait if all servers are slow. It is shorter than a request's deadline, so that the error can name them. */
 const patienceMs = 8_000;
-/** A server that answered is not tested again for so long. */
+/** How long after a response a server is used without another probe. */
 const believedMs = 5_000;
-/** After so many silent servers, the host that a tunnel goes through is more likely at fault. */
+/** After this many unresponsive servers, the tunnel host is the more likely cause. */
 const silentBeforeTurn = 2;
-/** A read that takes longer makes the client test its server. */
+/** The client probes the server if a read takes longer than this. */
 const doubtAfterMs = 300;
 
 const isSilence = (error: unknown): error is SkepError =>
@@ -71,7 +71,10 @@ export class Endpoints {
     return this.#all.length === 1 || this.#clock.monotonic() < this.#believedUntil;
   }
 
-  /** A read can be repeated. So it is sent at once, and the server is tested only when the answer is late or missing. */
+  /**
+   * Reads are safe to retry, so they are sent immediately. The server is probed only if the response is late or
+   * missing.
+   */
   async read<T>(
     ask: (endpoint: Endpoint, signal: AbortSignal) => Promise<T>,
     signal: AbortSignal,
@@ -91,7 +94,7 @@ export class Endpoints {
         pause(this.#clock, doubtAfterMs, until).then(() => false),
       ]);
       const tested = isPrompt ? first : this.reachable(until);
-      // On a slow line the answer comes before the end of the test.
+      // On a slow connection, the response can arrive before the probe finishes.
       const chosen = await Promise.race([tested, answered.then((yes) => (yes ? first : tested))]);
       if (chosen !== first || !(await answered)) return await ask(chosen, signal);
       this.#believedUntil = this.#clock.monotonic() + believedMs;
@@ -149,13 +152,13 @@ export class Endpoints {
     });
   }
 
-  /** Throws the error again. A server that gave no answer is tested before its next use. */
+  /** Rethrows the error. After a retryable error, the server is probed before its next use. */
   readonly noticed = (error: unknown): never => {
     if (!(error instanceof SkepError) || error.retryable) this.#believedUntil = 0;
     throw error;
   };
 
-  /** Why the server gives no answer. Undefined: it answered, perhaps with a refusal. */
+  /** Returns why the server is not responding, or undefined if it responded, even with an error. */
   async #silence(endpoint: Endpoint, deadlineMs: number, signal: AbortSignal): Promise<string | undefined> {
     const late = (): SkepError =>
       new SkepError(

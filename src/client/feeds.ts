@@ -1,4 +1,4 @@
-/** WebSockets on which only the server sends, as async iterations. */
+/** Exposes server-to-client WebSockets as async iterables. */
 
 import type { WatchMessage } from '../api/endpoints.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -6,7 +6,7 @@ import type { Socket } from '../base/socket.ts';
 import type { ClusterEvent } from '../model/event.ts';
 
 export interface EventQuery {
-  /** The id of the last event that the client has. '': send all. Absent: send only new ones. */
+  /** The ID of the last event received. Use '' for all events, or omit for new events only. */
   readonly since?: string | undefined;
   readonly subject?: string | undefined;
 }
@@ -49,7 +49,7 @@ async function* feed<T>(open: () => Promise<Socket>, signal: AbortSignal): Async
   });
 }
 
-/** Another connection would bring the same, so this is not `Unavailable`. */
+/** Throws `Internal` instead of `Unavailable`, because reconnecting would not help. */
 function parsed(message: string): unknown {
   try {
     return JSON.parse(message);

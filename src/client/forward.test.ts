@@ -1,4 +1,4 @@
-/** A forward from a real local port to a real port, through the code of a cell and a socket in memory. */
+/** Tests forwarding between real ports, through the cell code and an in-memory socket. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
@@ -70,7 +70,7 @@ async function forwarded(remote: number, servers = [server()], more: Partial<For
 
 const all = (socket: Socket) => buffer(socket.iterator({ destroyOnReturn: false }));
 
-test('ports are written as for kubectl', () => {
+test('parses ports in kubectl syntax', () => {
   expect(['80', '8080:80', ':80', '0:80'].map(parsePortPair)).toEqual(
     [80, 8_080, 0, 0].map((local) => ({ local, remote: 80 })),
   );
@@ -79,7 +79,7 @@ test('ports are written as for kubectl', () => {
   ).toEqual([]);
 });
 
-test('a client that has ended its half still gets the answer', async () => {
+test('a client that half-closes still receives the response', async () => {
   const port = await listening((socket) => void all(socket).then((asked) => socket.end(asked)));
   const { open, forward, states } = await forwarded(port);
   const data = randomBytes(2 << 20);
@@ -88,7 +88,7 @@ test('a client that has ended its half still gets the answer', async () => {
   expect(states).toEqual([]);
 });
 
-test('a service that has ended its half still gets what the client sends', async () => {
+test("a service that half-closes still receives the client's data", async () => {
   const got = Promise.withResolvers<string>();
   const { open } = await forwarded(await listening((socket) => got.resolve(text(socket.end('hello')))));
   const client = open();
@@ -97,7 +97,7 @@ test('a service that has ended its half still gets what the client sends', async
   expect(await got.promise).toBe('late');
 });
 
-test('a client that does not read stops the service, and loses nothing', async () => {
+test('a stalled client applies backpressure to the service without losing data', async () => {
   const [block, blocks] = [Buffer.alloc(1 << 20), 64];
   let sent = 0;
   const flood = async (socket: Socket) => {
@@ -144,7 +144,7 @@ test('a new connection waits for another server, and for the next instance', asy
   expect(states).toEqual(['host-a is away; queuing new connections', 'db/1']);
 });
 
-test('a local port that is taken is refused, with another one to type', async () => {
+test('rejects a local port that is in use and suggests an alternative', async () => {
   const local = await listening(() => undefined);
   await expect(forwarded(5_432, [server()], { local })).rejects.toMatchObject({
     code: 'ResourceExists',
@@ -153,7 +153,7 @@ test('a local port that is taken is refused, with another one to type', async ()
   });
 });
 
-test('the end of a forward frees its port and resets its connections', async () => {
+test('stopping a forward frees its port and resets its connections', async () => {
   const { open, stop } = await forwarded(await listening((socket) => socket.write('x')));
   const client = open();
   await once(client, 'data');
@@ -162,14 +162,14 @@ test('the end of a forward frees its port and resets its connections', async () 
   await expect(all(open())).rejects.toMatchObject({ code: 'ECONNREFUSED' });
 });
 
-test('a port on which nothing listens is named at the start, with the ports that there are', async () => {
+test('warns at startup if nothing listens on the port, and lists the open ports', async () => {
   const witness = { see: () => ({ name: 'postgres', state: 'S', listens: ['5432'] }) };
   const { open, states } = await forwarded(5_433, [server({ witness, isRootless: true })]);
   expect(states).toEqual(['nothing is listening on port 5433 (it listens on 5432)']);
   await expect(all(open())).rejects.toMatchObject({ code: 'ECONNRESET' });
 });
 
-test('a cell without root never takes the address of a container for one of its host', async () => {
+test("a rootless cell never treats a container's address as one on its host", async () => {
   let connections = 0;
   const { open, states } = await forwarded(await listening(() => connections++), [
     server({ isRootless: true }),
@@ -178,7 +178,7 @@ test('a cell without root never takes the address of a container for one of its 
   expect([connections, states]).toEqual([0, [expect.stringContaining('busybox-static')]]);
 });
 
-test('an older server is named as such', async () => {
+test('reports that the server is running an older version', async () => {
   const old = server();
   old.refusals.push(new SkepError('InvalidRequest', 'kind: must be one of logs, exec', { field: 'kind' }));
   await expect(forwarded(80, [old])).rejects.toThrow('the server is running an older Skep version');

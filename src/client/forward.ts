@@ -14,7 +14,7 @@ import { type DataStream, openDataStream } from './copy-forward.ts';
 import type { PortPair } from './core/port-pair.ts';
 
 export const forwardHost = '127.0.0.1';
-/** A new connection waits so long for an instance or a server: enough for a restart or an election. */
+/** How long a new connection waits for an instance or server. Long enough for a restart or an election. */
 const patienceMs = 60_000;
 const firstRetryMs = 200;
 const maxRetryMs = 2_000;
@@ -25,12 +25,12 @@ export interface ForwardOptions extends PortPair {
   /** `db`, `db/1`, or with `task` the name of a task. */
   readonly target: string;
   readonly task?: boolean | undefined;
-  /** One for each server that may be asked. */
+  /** One client per available server. */
   clients(): readonly [Client, ...Client[]];
   readonly clock: Clock;
   /** Ends the forward and resets its connections. */
   readonly signal: AbortSignal;
-  /** Called when the trouble or the instance changes. '' means that connections work. */
+  /** Called when the error or the instance changes. `trouble` is '' while connections work. */
   onState(state: { readonly trouble: string; readonly instance: string }): void;
 }
 
@@ -63,7 +63,7 @@ class RunningForward implements Forward {
   readonly #options: ForwardOptions;
   readonly #open = new Set<AbortController>();
   #trouble = '';
-  /** Undefined: the first of the clients. */
+  /** The server to use. Defaults to the first client. */
   #server: Client | undefined;
 
   constructor(options: ForwardOptions) {
@@ -114,7 +114,7 @@ class RunningForward implements Forward {
           this.#server = undefined;
           throw error;
         }
-        // The reason may have a time in it, and so change with each try.
+        // Report only the first failure, because the message may include a time that changes on each retry.
         if (waitMs === firstRetryMs) this.#report(`${error.message}; queuing new connections`);
         if (error.code === 'Unavailable') this.#server = await this.#answeringServer(signal);
       }
@@ -146,7 +146,7 @@ class RunningForward implements Forward {
       await Promise.race([Promise.all([receive(), stream.send(pipe.output)]), untilAborted(signal)]);
     } catch (error) {
       pipe.reset();
-      // It is usual that one of the two programs resets a connection.
+      // A reset by either program is normal.
       const isUsual = signal.aborted || (error instanceof SkepError && error.code === 'Cancelled');
       if (!isUsual) this.#report(error instanceof SkepError ? textOf(error) : messageOf(error));
     } finally {

@@ -4,13 +4,13 @@ import { SkepError } from '../base/core/errors.ts';
 import type { LogReader } from './log-source.ts';
 import { parseJson } from './stream.ts';
 
-/** What an older server means. It has no place among the reasons of cells. */
+/** The message for an older server, which none of the per-cell reasons covers. */
 export const olderServerText =
   'this server is running an older Skep version that cannot search the logs of previous containers';
 
 /**
- * The messages of the answer. An older server gives none. Ends when the signal aborts, and throws `Unavailable` when
- * the answer breaks off.
+ * Yields the response messages, or nothing for an older server. Ends on abort, and throws `Unavailable` if the response
+ * is cut off.
  */
 export async function* searchLogs(
   { client, signal }: Pick<LogReader, 'client' | 'signal'>,

@@ -10,11 +10,11 @@ import { LogJoin } from './core/log-join.ts';
 import { parseJson, readStream } from './stream.ts';
 import type { StreamOptions } from './urls.ts';
 
-/** Time between two tries to open the log of a container that does not exist yet. */
+/** The delay between attempts to open a log, for example while its container does not exist yet. */
 const retryMs = 1_000;
 
 export interface LogReader {
-  /** Read again for each try, because it may be another server by then. */
+  /** Read on every attempt, because the server may have changed. */
   readonly client: Client;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -23,17 +23,17 @@ export interface LogReader {
 export interface LogQuery {
   /** `NAME/INDEX`, or the name of a task. */
   readonly target: string;
-  /** Which instance of that name. Absent: the one that counts. */
+  /** Selects among instances with that name. Defaults to the current one. */
   readonly instanceGuid?: string | undefined;
-  /** Absent: the main container. */
+  /** Defaults to the main container. */
   readonly sidecar?: string | undefined;
   readonly task: boolean;
   readonly follow: boolean;
-  /** How many of the last lines. Undefined: all. */
+  /** The number of most recent lines to read, or undefined for all. */
   readonly tail: number | undefined;
   readonly since: number | undefined;
   readonly previous: boolean;
-  /** The stored lines are known already, so it begins after this one. `tail` and `since` do not count then. */
+  /** Resumes after this stored line. Overrides `tail` and `since`. */
   readonly after?: LastStored | undefined;
 }
 
@@ -46,15 +46,15 @@ export function rangeAfter(
 }
 
 export interface LogListener {
-  /** @param startedAt when the container started, if its cell says so */
+  /** @param startedAt the container's start time, if its cell reports it */
   opened(startedAt?: number): void;
   /** The next line is read only after this resolves, so a slow reader slows the stream down. */
   line(frame: LogFrame, channel: 'stdout' | 'stderr'): Promise<void>;
 }
 
 /**
- * Resolves when the log has ended, with what the cell says about the end of the container.
- * @param isCurrent whether to try again after the log could not be opened or the connection was lost
+ * Resolves when the log ends, with the container's exit details from the cell.
+ * @param isCurrent whether to retry after a failure to open the log or a lost connection
  */
 export async function readLog(
   reader: LogReader,
@@ -68,7 +68,7 @@ export async function readLog(
     try {
       const end = await readOnce(reader, query, listener, seen, join);
       if (end === 'again') continue;
-      // An older agent that stops ends the log of a running container, without a status.
+      // When an older agent stops, it ends a running container's log without a status.
       const isCut = query.follow && !query.task && end.code === undefined && end.at === undefined;
       if (!isCut || reader.signal.aborted || !isCurrent()) return end;
     } catch (error) {
@@ -139,15 +139,15 @@ function frameOf(payload: Uint8Array): LogFrame {
   return parsed.data;
 }
 
-/** Remembers the newest lines, so that a log that is read again from that moment repeats none. */
+/** Tracks the newest lines, so that resuming a log from their timestamp produces no duplicates. */
 class SeenLines {
   lastAt: number | undefined;
-  /** How often each text came in the last moment. A workload may write the same line twice. */
+  /** How often each line appeared at the latest timestamp. A workload may repeat a line. */
   #atLast = new Map<string, number>();
   #resumed = new Map<string, number>();
   #resumedAt = 0;
 
-  /** False when the line came already, before the connection was lost. */
+  /** Returns false if the line was already received before reconnecting. */
   add(frame: LogFrame): boolean {
     const { at, text } = frame;
     if (this.lastAt !== undefined && at < this.lastAt && at <= this.#resumedAt) return false;
@@ -162,7 +162,7 @@ class SeenLines {
     return true;
   }
 
-  /** The connection was lost. The lines of the last moment will come again. */
+  /** Call before reconnecting, which resends the lines at the latest timestamp. */
   resume(): void {
     this.#resumed = new Map(this.#atLast);
     this.#resumedAt = this.lastAt ?? 0;

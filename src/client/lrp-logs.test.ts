@@ -1,4 +1,4 @@
-/** The follower of an LRP's logs. src/tui/log-feed.test.ts has the cases that a page shows. */
+/** Tests following an LRP's logs. See src/tui/log-feed.test.ts for the terminal UI cases. */
 import { expect, onTestFinished, test } from 'vitest';
 import { buildActual } from '../../test/kit/builders.ts';
 import { fakeClient } from '../../test/kit/fake-client.ts';
@@ -14,7 +14,7 @@ const rows = [2, 0, 1].map((index) => ({
   row: buildActual({ guid: 'web', index, cellId: 'c-1', instanceGuid: `i-${index}`, state: 'RUNNING' }),
 }));
 
-test('it reads the lowest indexes, and stops reading when the server is lost for good', async () => {
+test('reads the lowest indexes first, and stops when the server stays unreachable', async () => {
   const clock = virtualClock();
   const away = new SkepError('Unavailable', 'h1 is away');
   let watches = 0;
@@ -47,11 +47,11 @@ test('it reads the lowest indexes, and stops reading when the server is lost for
   await clock.advance(70_000);
   expect(await end).toBe(away);
   expect(told).toEqual(['web/0', 'web/1', '2 shown, 1 left out', '-- h1 is away; retrying --']);
-  // A log that tried again for ever would keep `skep logs -f` alive after its error.
+  // A log that retried forever would keep `skep logs -f` running after the error.
   expect(clock.pendingTimers).toBe(0);
 });
 
-/** One instance. Each stream of its log ends at once, as that of an older agent that stops. */
+/** Follows one instance whose log streams end immediately, as when an older agent stops. */
 async function following() {
   const [clock, stop] = [virtualClock(), new AbortController()];
   const seen = { streams: 0, notes: [] as string[], isAway: false };
@@ -100,14 +100,14 @@ async function following() {
   return { seen, show };
 }
 
-test('a log that ends without a status is opened again while its instance is there', async () => {
+test('reopens a log that ends without a status while its instance exists', async () => {
   const { seen, show } = await following();
   expect([seen.streams, seen.notes]).toEqual([3, []]);
   await show([]);
   expect(seen.notes).toEqual(['ended']);
 });
 
-test('an instance on a lost host has not ended, and its lines are named as missing', async () => {
+test('reports logs on a lost host as unavailable instead of ended', async () => {
   const { seen, show } = await following();
   seen.isAway = true;
   await show(rows.slice(0, 1).map(({ key, row }) => ({ key, row: { ...row, presence: 'SUSPECT' } })));

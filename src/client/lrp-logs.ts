@@ -1,4 +1,4 @@
-/** Follows the logs of an LRP's instances, also of new ones. Crashes, restarts and moves do not end it. */
+/** Follows the logs of an LRP's current and future instances, across crashes, restarts and moves. */
 
 import type { LogEnd } from '../api/cells/log-end.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -11,7 +11,7 @@ import { type ContainerChoice, sidecarNames } from './sidecar-names.ts';
 export interface FollowedInstance {
   /** `web/2`. During an update, an instance and its replacement have one name. */
   readonly name: string;
-  /** The instance's guid. That of a sidecar has its name behind it. */
+  /** The instance GUID, followed by the sidecar name for a sidecar. */
   readonly id: string;
   readonly sidecar?: string | undefined;
   readonly cellId: string;
@@ -19,7 +19,7 @@ export interface FollowedInstance {
 }
 
 export interface InstanceListener extends LogListener {
-  /** @param record of the instance that has this name now */
+  /** @param record the record of the current instance with this name */
   ended(end: LogEnd, record: ActualLrp | undefined): void;
   /** The instance is still there, but its log cannot be read. The other logs continue. */
   failed(error: unknown): void;
@@ -30,26 +30,26 @@ export interface LrpLogs {
   readonly guid: string | undefined;
   readonly isAsked: (instance: ActualLrp) => boolean;
   readonly sidecar?: ContainerChoice;
-  /** For the instances that are there at the start. Later ones are read from their first line. */
+  /** Applies to the initial instances. Later ones are read from their first line. */
   readonly range: Pick<LogQuery, 'tail' | 'since'>;
-  /** Takes the place of `range` for an instance whose stored lines are known. */
+  /** Overrides `range` for an instance whose stored lines have already been read. */
   readonly rangeOf?: (instanceGuid: string, sidecar: string | undefined) => LrpLogs['range'] | undefined;
-  /** How many logs are read at once. The lowest indexes come first, and the others when there is room. */
+  /** The maximum number of logs read concurrently. The lowest indexes go first, and the rest wait for a free slot. */
   readonly streamsMax: number;
-  /** Called once before the first log opens, also with the instances that have no container. */
+  /** Called once before the first log opens. Includes instances without a container. */
   readonly onStart?: (instances: readonly ActualLrp[]) => void;
-  /** Called when the number of instances without room changes. */
+  /** Called when the number of instances waiting for a slot changes. */
   readonly onCrowd: (shown: number, waiting: number) => void;
   /** Called with a sentence when the host of an instance is lost. */
   readonly onAway: (text: string) => void;
-  /** @param isNew it was not read from the start */
+  /** @param isNew the instance was not among those opened initially */
   readonly open: (instance: FollowedInstance, isNew: boolean) => InstanceListener;
 }
 
 export const awayText = ({ guid, index, cellId }: ActualLrp): string =>
   `logs of ${instanceName(guid, index)} on ${cellId} are unavailable: the host is down`;
 
-/** Ends when the signal aborts. Throws when the list of instances is lost for good. All logs are closed by then. */
+/** Runs until the signal aborts. If the instance watch fails permanently, closes all logs and throws. */
 export async function followLrpLogs(retry: Retry, logs: LrpLogs): Promise<void> {
   const stop = new AbortController();
   const follower = new Follower(logs, {
@@ -72,7 +72,7 @@ class Follower {
   readonly #reader: LogReader;
   readonly #sidecarsOf: (instance: ActualLrp) => Promise<string[]>;
   #instances: readonly ActualLrp[] = [];
-  /** By instance guid: those that have a container. */
+  /** The instances that have a container, by instance GUID. */
   #current = new Map<string, ActualLrp>();
   #atStart: ReadonlySet<string> | undefined;
   /** A log that has ended is not read again. */
@@ -123,7 +123,7 @@ class Follower {
     this.#reading.add(id);
     const main = this.#logs.sidecar ? undefined : this.#read(id, actual, undefined, isNew);
     const sidecars = await this.#sidecarsOf(actual);
-    // One note of a new instance is enough.
+    // Announce a new instance only once.
     await Promise.all([main, ...sidecars.map((name) => this.#read(id, actual, name, isNew && !main))]);
     this.#reading.delete(id);
     this.#away.delete(id);

@@ -1,4 +1,4 @@
-/** Asks a cluster what a name means. It needs only the lists, so it works with the servers of every release. */
+/** Resolves names against a cluster. Uses only basic read endpoints, so it works with every server release. */
 import {
   meaningOf,
   type Named,
@@ -55,7 +55,7 @@ const lists: Readonly<Record<NameKind, List>> = {
   },
 };
 
-/** An older server lacks some lists, and answers as for an unknown name. */
+/** Older servers lack some list endpoints and respond with `ResourceNotFound`. */
 function noneIfUnknown(error: unknown): undefined {
   if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
   throw error;
@@ -71,7 +71,7 @@ export async function listNames(
   return (await Promise.all(kinds.map(ofKind))).flat();
 }
 
-/** Throws as `meaningOf` does. The whole name of an LRP costs one small request. */
+/** Throws like `meaningOf`. A full LRP name is resolved with one small request. */
 export async function resolveName(
   client: Caller,
   typed: string,

@@ -1,4 +1,4 @@
-/** What a client needs: the address, the certificate, and access to the outside. */
+/** Client options: the address, the certificate and I/O dependencies. */
 import type { Duplex } from 'node:stream';
 import type { TlsSource } from '../base/certificates.ts';
 import type { Clock } from '../base/clock.ts';
@@ -8,7 +8,7 @@ import type { Dial } from '../base/socket.ts';
 // On the local socket, a ticket proves who the user is. The client gets one, sends it with each call, and gets another
 // one when the server no longer accepts it.
 
-/** Creates a file with this text. Nobody else can create it in the user's name. */
+/** Creates a file with this text. Its ownership proves the user's identity. */
 export type Prove = (file: string, text: string) => void;
 
 export class Ticket {
@@ -52,36 +52,38 @@ export class Ticket {
   }
 }
 
-/** A way to the servers through another host. TLS runs inside it, from end to end. */
+/** A route to the servers through another host. TLS runs end to end inside it. */
 export interface Tunnel {
-  /** Logs in, unless it has. That may take long and ask the user, so no deadline of a request covers it. */
+  /** Logs in if necessary. This may be slow and prompt the user, so request deadlines do not apply. */
   ready(signal: AbortSignal): Promise<void>;
   /** A connection to `host:port`. It emits its failure as an error. */
   connect(address: string): Duplex;
-  /** Changes to another host. False: there is none. */
+  /** Switches to another host. Returns false if there is none. */
   turn(signal: AbortSignal): Promise<boolean>;
 }
 
 export interface ClientOptions {
-  /** Give one of these three. `servers`: `host:port` of each. */
+  /** Set one of these three. `servers` is a list of `host:port` addresses. */
   readonly socketPath?: string | undefined;
   readonly baseUrl?: string | undefined;
   readonly servers?: readonly string[] | undefined;
   /** The client's certificate and the CAs that it trusts. Without it only plain HTTP is possible. */
   readonly tls?: TlsSource | undefined;
-  /** With `tls`. Absent: it connects directly. */
+  /** Requires `tls`. If omitted, the client connects directly. */
   readonly tunnel?: Tunnel | undefined;
   /** Opens WebSockets. */
   readonly dial: Dial;
   readonly clock: Clock;
-  /** Creates the file that proves the user on the local socket. */
+  /** Creates the file that authenticates the user on the local socket. */
   readonly prove?: Prove | undefined;
-  /** Logs and events name every request of this client by it. Absent: the server makes one for each. */
+  /**
+   * Identifies all of this client's requests in logs and events. By default, the server generates an ID per request.
+   */
   readonly requestId?: string | undefined;
-  /** Called when an answer may be old, because the server has lost touch with the store. */
+  /** Called when a response may be stale because the server has lost its connection to the store. */
   onStale?: ((reason: string) => void) | undefined;
-  /** Called for each answer with the trust epoch of the cluster. A client with an older certificate renews it. */
+  /** Called for each response with the cluster's trust epoch, so that a client can renew an older certificate. */
   onTrust?: ((epoch: number) => void) | undefined;
-  /** Called for each answer that names the servers of the cluster, with the address that has answered. */
+  /** Called for each response that lists the cluster's servers, with the responding address. */
   onServers?: ((servers: readonly string[], answered: string) => void) | undefined;
 }

@@ -1,4 +1,4 @@
-/** Lists that come in pages. */
+/** Paginated lists. */
 
 interface Page<T> {
   readonly rows: readonly T[];

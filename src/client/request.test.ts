@@ -1,4 +1,4 @@
-/** Answers on the local socket, which Skep reads without Node's HTTP client. */
+/** Tests responses on the local socket, which Skep parses without Node's HTTP client. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { requestJson } from './request.ts';
 
-/** @param answer undefined: the server keeps silent */
+/** @param answer the raw response, or undefined to never respond */
 async function ask(answer: string | undefined, signal = new AbortController().signal) {
   const folder = mkdtempSync(join(tmpdir(), 'skep-request-'));
   const socketPath = join(folder, 'socket');
@@ -22,7 +22,7 @@ async function ask(answer: string | undefined, signal = new AbortController().si
   return await requestJson(endpoint, { method: 'GET', path: '/v1/status', body: undefined }, {}, signal);
 }
 
-test('it reads the body and the headers, whatever their case', async () => {
+test('parses the body and case-insensitive headers', async () => {
   const answer = await ask(
     'HTTP/1.1 200 OK\r\nSkep-Stale: cut%20off: 3\r\nContent-Length: 11\r\n\r\n{"a":"€"}',
   );
@@ -36,16 +36,16 @@ test.each([
   ['HTTP/1.1 200 OK\r\n\r\n<html>', 'does not appear to be a Skep agent'],
   ['SSH-2.0\r\n\r\n{}', 'does not appear to be a Skep agent'],
   ['HTTP/1.1 404 Not Found\r\n\r\n{"error":{"code":"ResourceNotFound","message":"no web"}}', 'no web'],
-])('%j is an error', async (answer, message) => {
+])('rejects the response %j', async (answer, message) => {
   await expect(ask(answer)).rejects.toThrow(message);
 });
 
-test('an answer beyond the limit is refused', async () => {
+test('rejects a response over the size limit', async () => {
   await expect(ask(`HTTP/1.1 200 OK\r\n\r\n${' '.repeat(2 ** 26)}1`)).rejects.toMatchObject({
     code: 'TooLarge',
   });
 });
 
-test('the signal ends the wait', async () => {
+test('stops waiting when the signal aborts', async () => {
   await expect(ask(undefined, AbortSignal.timeout(50))).rejects.toMatchObject({ name: 'TimeoutError' });
 });

@@ -1,5 +1,6 @@
 /**
- * One HTTP request with a JSON answer. Each request has its own connection, because a command makes only one or two.
+ * Sends one HTTP request and parses the JSON response. Each request uses its own connection, because a command makes
+ * only one or two.
  */
 import type { ClientRequest, RequestOptions } from 'node:http';
 import { connect } from 'node:net';
@@ -12,16 +13,16 @@ import type { Tunnel } from './options.ts';
 import type { RequestLine } from './urls.ts';
 
 export interface Endpoint {
-  /** As a person would write it. */
+  /** The address as shown to users. */
   readonly address: string;
   readonly connection: { readonly socketPath: string } | { readonly host: string; readonly port: number };
-  /** The beginning of WebSocket addresses. */
+  /** The prefix for WebSocket URLs. */
   readonly socketBase: string;
   readonly tls?: TlsSource | undefined;
   readonly tunnel?: Tunnel | undefined;
 }
 
-/** Who asks, and in which request. */
+/** The authentication and request ID headers. */
 export const headersOf = (
   ticket: string | undefined,
   requestId: string | undefined,
@@ -32,10 +33,12 @@ export const headersOf = (
 
 const unclear = new WeakMap<Error, string>();
 
-/** The id of the request, if only the logs and events of the cluster can say what has happened. */
+/** Returns the request ID if the outcome can only be found in the cluster's logs and events. */
 export const requestToLookUp = (error: Error): string | undefined => unclear.get(error);
 
-/** A server that has failed logs why. A change that has timed out may still be made. */
+/**
+ * Attaches the request ID to internal errors, which the server logs, and to failed writes that may still be applied.
+ */
 export function withRequestId(error: SkepError, method: string, requestId: unknown): SkepError {
   const isUnclear = method !== 'GET' && (error.code === 'Unavailable' || error.code === 'Timeout');
   if (typeof requestId === 'string' && (isUnclear || error.code === 'Internal'))
@@ -47,15 +50,15 @@ const answerMaxBytes = 64 * 1024 * 1024;
 
 export interface Answer {
   readonly body: unknown;
-  /** Why the answer may be old. Undefined: it is current. */
+  /** Why the response may be stale, or undefined if it is current. */
   readonly stale: string | undefined;
-  /** The trust epoch of the cluster. 0: its CAs were never replaced. */
+  /** The cluster's trust epoch, or 0 if its CAs were never rotated. */
   readonly trust: number;
-  /** The addresses of all servers. Empty: this server does not say. */
+  /** The addresses of all servers. Empty if the server did not send them. */
   readonly servers: readonly string[];
 }
 
-/** The body of a successful answer. Throws the error of the server, or why there was no answer. */
+/** Returns a successful response. Throws the server's error or a connection error. */
 export async function requestJson(
   endpoint: Endpoint,
   line: RequestLine,
@@ -87,7 +90,7 @@ export const isUnknownRoute = (error: unknown): boolean =>
   error.code === 'ResourceNotFound' &&
   error.message.startsWith('there is nothing at ');
 
-/** This client asks only for routes that its own release has. */
+/** An unknown route suggests an older server, because this client calls only routes from its own release. */
 function explained(error: SkepError, { address }: Endpoint): SkepError {
   if (!isUnknownRoute(error)) return error;
   return new SkepError(error.code, error.message, {
@@ -99,12 +102,15 @@ function parse(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch {
-    // Something other than a Skep agent answered. The caller says so.
+    // The response is not from a Skep agent. The caller reports that.
     return undefined;
   }
 }
 
-/** Begins requests. HTTP and TLS are loaded only now, so that commands on the local socket start faster. */
+/**
+ * Returns a function that starts requests. Loads HTTP and TLS lazily, so that commands on the local socket start
+ * faster.
+ */
 export async function starter({
   address,
   tls,
@@ -180,8 +186,8 @@ function ask(
 }
 
 /**
- * Node's HTTP client would take a sixth of the time of `skep ps`. With HTTP/1.0 an answer has no chunks and ends with
- * the connection, so it needs no parser.
+ * Avoids Node's HTTP client, which would take a sixth of the run time of `skep ps`. An HTTP/1.0 response is not chunked
+ * and ends with the connection, so it needs no full parser.
  */
 async function askLocal(
   socketPath: string,
@@ -209,7 +215,7 @@ function decoded(header: string | readonly string[] | undefined): string | undef
   try {
     return decodeURIComponent(header);
   } catch {
-    // The text is not encoded as our servers do it, but the answer is still old.
+    // The encoding is invalid, but the header still marks the response as stale.
     return header;
   }
 }

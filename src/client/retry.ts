@@ -1,4 +1,4 @@
-/** Feeds that outlast a lost connection. */
+/** Feeds that reconnect after a lost connection. */
 
 import type { WatchQuery } from '../api/endpoints.ts';
 import { type Clock, pause } from '../base/clock.ts';
@@ -11,23 +11,23 @@ const maxWaitMs = 3_000;
 const defaultPatienceMs = 60_000;
 
 export interface Retry {
-  /** Read again for each try, because it may be another server by then. */
+  /** Read on every attempt, because the server may have changed. */
   readonly client: Client;
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Says that the connection is lost or back, or that the rows may be old. */
+  /** Reports disconnects, reconnects and stale data. */
   note(text: string): void;
-  /** A server has answered before, so a first try that fails does not mean a wrong address. */
+  /** A server has responded before, so a failed first attempt does not indicate a wrong address. */
   readonly hasAnswered?: boolean;
-  /** How long it tries without a connection. Absent: a minute. */
+  /** How long to keep retrying. Defaults to one minute. */
   readonly patienceMs?: number;
-  /** Replaces the growing wait between two tries. */
+  /** Overrides the exponential backoff between attempts. */
   readonly wait?: () => Promise<void>;
 }
 
 /**
- * Opens a feed again when its connection is lost, and says so once. Ends when the signal aborts. Throws any error that
- * a new try cannot cure, and the last error when the patience is over.
+ * Reopens a feed when its connection is lost, reporting each outage once. Ends on abort. Throws non-retryable errors,
+ * and the last error after `patienceMs`.
  */
 export async function* retried<T>(retry: Retry, open: () => AsyncIterable<T>): AsyncGenerator<T> {
   const { clock, signal, patienceMs = defaultPatienceMs } = retry;

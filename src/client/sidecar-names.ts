@@ -1,11 +1,11 @@
-/** Which containers of an instance a log is about. */
+/** Selects which of an instance's containers to read logs from. */
 import type { ActualLrp } from '../model/actual-lrp.ts';
 import type { LogReader } from './log-source.ts';
 
-/** The name of a sidecar. '': only the main container. Undefined: all containers. */
+/** A sidecar name, '' for only the main container, or undefined for all containers. */
 export type ContainerChoice = string | undefined;
 
-/** Returns the function that names the chosen sidecars of an instance. It asks once for each definition. */
+/** Returns a function that lists an instance's selected sidecars, cached per definition. */
 export function sidecarNames(
   reader: LogReader,
   choice: ContainerChoice,
@@ -27,7 +27,7 @@ export function sidecarNames(
     const key = `${instance.guid} ${instance.definition}`;
     const names = known.get(key) ?? ask(instance);
     known.set(key, names);
-    // The next instance asks again, and the log of the main container goes on without this answer.
+    // On failure, continue with the main container's log and retry for the next instance.
     return await names.catch(() => {
       known.delete(key);
       return choice === undefined ? [] : [choice];

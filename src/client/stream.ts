@@ -35,7 +35,7 @@ export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch {
-    // The caller's schema refuses undefined, and says what it expected.
+    // The caller's schema rejects undefined and reports the error.
     return undefined;
   }
 }
@@ -50,7 +50,7 @@ export function sendInput(socket: Socket, chunk: Uint8Array): Promise<void> {
 
 // Streams whose frames are JSON, such as consoles and stats.
 
-/** The data in order, until the stream ends. Throws the refusal of the cell, and `Unavailable` for unknown data. */
+/** Yields parsed data until the stream ends. Throws the cell's error, or `Unavailable` for invalid data. */
 export async function* readData<T>(socket: Socket, schema: z.ZodType<T>): AsyncGenerator<T> {
   for await (const message of readStream(socket)) {
     if (message.kind === 'data') {

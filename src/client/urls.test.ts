@@ -16,7 +16,7 @@ test('short arguments go into the URL', async () => {
   expect(asked).toEqual([query]);
 });
 
-test('a server that does not know the other way is named as the reason, with two ways out', async () => {
+test('suggests an upgrade or stdin if the server does not support long arguments', async () => {
   const refusal = new SkepError('InvalidRequest', 'argsFollow: is not a field here', { field: 'argsFollow' });
   const opening = openWithArguments({ kind: 'exec', arg: long }, () => Promise.reject(refusal));
   await expect(opening).rejects.toMatchObject({

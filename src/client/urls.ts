@@ -5,7 +5,7 @@ import type { StreamQuery } from '../api/endpoints.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Socket } from '../base/socket.ts';
 
-/** What the caller of a stream must give. The rest has defaults. */
+/** Stream options. Only `kind` is required. */
 export type StreamOptions = Pick<StreamQuery, 'kind'> &
   Partial<StreamQuery> & { readonly process?: Omit<ExecProcess, 'args'> | undefined };
 
@@ -76,7 +76,10 @@ export async function openWithArguments(
   return socket;
 }
 
-/** The values of variables stay out of the URL. An older server sees no command, and refuses. */
+/**
+ * Sends the process as the first message, to keep variable values out of the URL. An older server sees no command and
+ * rejects the request.
+ */
 async function openWithProcess(
   query: object,
   process: ExecProcess,

@@ -32,7 +32,7 @@ async function next(messages: AsyncIterator<ViewMessage>) {
   return value as ViewMessage & { rows: unknown[] };
 }
 
-test('rows that come as a key are the objects that came before', async () => {
+test('reuses the previous row object for a row sent as a key', async () => {
   const feed = await open();
   const messages = feed.messages[Symbol.asyncIterator]();
   void pair.right.send(rows(1, row('a'), row('b')));
@@ -56,19 +56,19 @@ test.each([
   await expect(next(messages)).rejects.toMatchObject({ code: 'Internal' });
 });
 
-test('of queries that come while one is on its way the newest goes, with its number', async () => {
+test('sends only the newest of the queries queued during a send, with its seq', async () => {
   const feed = await open();
   for (let at = 2; at <= 100; at++) feed.change(query(`f${at}`));
   const sent = pair.right.messages[Symbol.asyncIterator]();
   const read = async (): Promise<unknown> => JSON.parse(String((await sent.next()).value));
   expect(await read()).toMatchObject({ seq: 1 });
-  // It was on its way before the others came.
+  // This query was already being sent when the others arrived.
   expect(await read()).toMatchObject({ seq: 2 });
   expect(await read()).toMatchObject({ type: 'query', seq: 100, query: { filter: 'f100' } });
   feed.close();
 });
 
-test('it ends when the signal aborts, and throws when the wire breaks', async () => {
+test('ends on abort, and throws if the connection breaks', async () => {
   const feed = await open();
   const messages = feed.messages[Symbol.asyncIterator]();
   const ended = messages.next();

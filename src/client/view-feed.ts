@@ -9,7 +9,7 @@ import { SkepError } from '../base/core/errors.ts';
 import type { Socket } from '../base/socket.ts';
 
 export interface ViewFeed {
-  /** Sends another query. The answers to it have the next `seq`. Never waits and never throws. */
+  /** Sends a new query, whose responses have the next `seq`. Never blocks or throws. */
   change(query: ViewQuery): void;
   /**
    * The messages of the server in order. Read them once. They end after `close`, or when the signal aborts. Throws
@@ -17,11 +17,11 @@ export interface ViewFeed {
    * fewer messages, but always the newest.
    */
   readonly messages: AsyncIterable<ViewMessage>;
-  /** May be called again. */
+  /** Safe to call more than once. */
   close(): void;
 }
 
-/** Opens a view. Throws what `open` throws, such as the refusal of one view too many. */
+/** Opens a view. Rethrows errors from `open`, such as when the server has too many views. */
 export async function openViewFeed(
   open: () => Promise<Socket>,
   query: ViewQuery,
@@ -49,7 +49,7 @@ export async function openViewFeed(
         await socket.send(JSON.stringify({ type: 'query', seq, query: next } satisfies ViewRequest));
       }
     } catch {
-      // The connection has ended. Whoever reads `messages` gets the error.
+      // The connection has closed. The reader of `messages` gets the error.
       socket.close();
     } finally {
       sending = false;

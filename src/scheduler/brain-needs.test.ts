@@ -1,4 +1,4 @@
-/** Devices, rights and egress rules in the auction, in plans, and through the whole brain. */
+/** Tests devices, privileges and egress rules in the auction, in plans and end to end. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   buildActual,
@@ -70,7 +70,7 @@ test.each([
   expect(ordinary(b.state)).toMatchObject({ state: 'CLAIMED', cellId: 'b' });
 });
 
-test('the reason names the nearest cell as soon as that one allows more', async () => {
+test('updates the nearest cell in the placement error when its settings change', async () => {
   const cells = ['a', 'b'].map((id) => buildCell(id, allows({})));
   const desired = [buildDesired({ devices: ['tun'], capAdd: ['NET_ADMIN'] })];
   const b = await brainBench(onTestFinished, { desired, cells });
@@ -91,7 +91,7 @@ test('without a limit, the reservation counts against the memory of a cell', asy
   expect(auctionCells(b.state)[0]?.used).toMatchObject({ memoryMb: memoryReservationMb, containers: 1 });
 });
 
-test('an LRP is placed as soon as it loses its egress rules', async () => {
+test('places an LRP as soon as its egress rules are removed', async () => {
   const b = await brainBench(onTestFinished, {
     desired: [buildDesired({ service: { egress: [] } })],
     cells: ['a'],
@@ -103,7 +103,7 @@ test('an LRP is placed as soon as it loses its egress rules', async () => {
   expect(ordinary(b.state)?.cellId).toBe('a');
 });
 
-test('a cell of an older release still gets privileged work, but no newer right', () => {
+test('an older cell still gets privileged workloads, but none that need newer privileges', () => {
   const { placements } = held(
     { cells: ['a'] },
     buildDesired({ privileged: true }),
@@ -112,7 +112,7 @@ test('a cell of an older release still gets privileged work, but no newer right'
   expect(placements).toMatchObject([{ work: { guid: 'web' } }]);
 });
 
-test('instances and tasks share the count, and each refusal has its own reason', () => {
+test("instances and tasks share a cell's GPUs, and each placement error has its own cause", () => {
   const web = buildDesired({ gpus: 1 });
   const tasks = [buildTask({ gpus: 1, cellId: 'b', state: 'RUNNING' })];
   const state = buildState({
@@ -142,7 +142,7 @@ describe('preemption', () => {
       buildDesired({ guid: 'idle', priority: -9 }),
     ],
   };
-  test('stops only who has a device, and promises each device once', () => {
+  test('only evicts instances that hold a device, and assigns each device once', () => {
     const actual = [on('b', 'idle'), on('b', 'low'), on('b', 'low', 1)];
     const { evictions, unplaced } = held(
       { ...records, actual },
@@ -155,7 +155,7 @@ describe('preemption', () => {
       'devices-in-use',
     ]);
   });
-  test('waits for an instance that stops already', () => {
+  test('waits for an instance that is already stopping', () => {
     const actual = [on('b', 'low'), { ...on('b', 'low', 1), retire: { reason: 'asked', since: builtAt } }];
     expect(held({ ...records, actual }, buildDesired({ gpus: 1, priority: 5 }))).toMatchObject({
       placements: [],
@@ -184,18 +184,18 @@ test.each([
   });
 });
 
-test('one instance on every cell means every cell with the device', () => {
+test('an everyCell LRP only runs on cells that have its device', () => {
   const state = buildState({ cells: ['a', buildCell('b', gpus(1))] });
   expect(withItsCells(state, buildDesired({ everyCell: true, gpus: 1 })).cells).toEqual(['b']);
 });
 
-test('a restart does not stop an instance that its cell would not take again', () => {
+test('a restart does not stop an instance that its cell would no longer accept', () => {
   const play = new LrpPlay({ room: { a: 9 }, on: ['a'], desired: forward });
   play.restart();
   expect(problem(finish(play, { least: 1 }))?.text).toContain('cell.allowSysctls');
 });
 
-test('an instance that belongs to its cell blames only that cell', () => {
+test("an everyCell instance's placement error only mentions its own cell", () => {
   const own = buildCell('a');
   const web = buildDesired({ everyCell: true, cells: [own.cellId], gpus: 1 });
   const { unplaced } = held({ cells: [own, buildCell('b', gpus(1))] }, web);

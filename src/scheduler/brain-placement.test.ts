@@ -1,4 +1,4 @@
-/** Placement rules through the whole brain: what is written, what is stopped, and what follows from it. */
+/** End-to-end tests of placement rules in the brain. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../test/kit/builders.ts';
 import {
@@ -27,7 +27,7 @@ describe('preemption', () => {
     actual: [buildActual({ guid: 'low', state: 'RUNNING' as const, cellId: 'a' })],
     cells: ['a'],
   };
-  test('stops who is less important, says why, and gives the room to who needs it', async () => {
+  test('evicts a lower-priority instance with a reason, and uses the freed capacity', async () => {
     const b = await brainBench(onTestFinished, { ...records, settings: settings({ preemption: true }) });
     await b.lead();
     await b.clock.advance(soonMs);
@@ -77,7 +77,7 @@ describe('a sticky index', () => {
 });
 
 describe('company', () => {
-  test('what waits for another LRP is placed as soon as that has a cell', async () => {
+  test('places a sameCellAs instance as soon as the other LRP is placed', async () => {
     const follower = buildDesired({ placement: placement({ sameCellAs: 'low' }) });
     const b = await brainBench(onTestFinished, { desired: [follower], cells: ['a', 'b'] });
     await b.lead();
@@ -88,7 +88,7 @@ describe('company', () => {
     expect(ordinary(b.state)?.cellId).toBe(b.state.actual.get(low)?.get(0)?.ordinary?.value.cellId);
     expect(ordinary(b.state)?.state).toBe('CLAIMED');
   });
-  test('a cell whose agent starts with the tag takes what waited for it', async () => {
+  test('places a pending instance once a cell gains the required tag', async () => {
     const desired = [buildDesired({ placement: placement({ tags: ['gpu'] }) })];
     const b = await brainBench(onTestFinished, { desired, cells: ['a'] });
     await b.lead();
@@ -108,7 +108,7 @@ describe('caps on starting containers', () => {
     [{ maxStarting: 2 }, 2],
     [{ maxStartingPerCell: 1 }, 2],
   ])(
-    '%j: what is beyond waits and says so, and has its turn the moment others have started',
+    '%j: excess instances wait with a reason, and are placed as soon as others have started',
     async (cap, each) => {
       const desired = [buildDesired({ instances: 5, memoryMb: 10 })];
       const b = await brainBench(onTestFinished, { desired, cells: ['a', 'b'], settings: settings(cap) });
@@ -132,7 +132,7 @@ describe('caps on starting containers', () => {
 });
 
 describe('[swarmkit] a faulty cell', () => {
-  /** The claimed instance crashes, whatever cell it is on; the crash policy's wait is over at once. */
+  /** Crashes the claimed instance and skips the restart backoff. */
   async function crashOnce(b: BrainBench): Promise<void> {
     const record = ordinary(b.state);
     if (record?.cellId === undefined || record.instanceGuid === undefined)
@@ -144,8 +144,8 @@ describe('[swarmkit] a faulty cell', () => {
     await b.clock.advance(soonMs);
   }
 
-  test('five crashes on it within five minutes push it back, also for the next leader; later it is good again', async () => {
-    // Much more room on `a`: every instance goes there unless it is the last resort.
+  test('is avoided after five crashes in five minutes, even by a new leader, until they expire', async () => {
+    // `a` has far more capacity, so it always wins unless it is a last resort.
     const cells = [buildCell('a', { capacity: { memoryMb: 100_000 } }), buildCell('b')];
     const b = await brainBench(onTestFinished, { desired: [buildDesired({ memoryMb: 100 })], cells });
     const first = await b.lead();
@@ -166,8 +166,8 @@ describe('[swarmkit] a faulty cell', () => {
   });
 });
 
-describe('a cell that the leader does not hear', () => {
-  // Much more room on `a`: what is wanted goes there unless it is the last resort.
+describe('a cell that does not respond to the leader', () => {
+  // `a` has far more capacity, so it always wins unless it is a last resort.
   const cells = [buildCell('a', { capacity: { memoryMb: 100_000 } }), buildCell('b')];
   const desired = [buildDesired({ memoryMb: 100 })];
   const hears =
@@ -175,7 +175,7 @@ describe('a cell that the leader does not hear', () => {
     async (present) =>
       new Set([...present].filter((cellId) => silent.includes(cellId)));
 
-  test('takes nothing new, though its presence has not run out; the journal says so', async () => {
+  test('is skipped before its presence expires, and the event reports it', async () => {
     const b = await brainBench(onTestFinished, { desired, cells }, { ear: { unheard: hears('a') } });
     await b.lead();
     await b.clock.advance(soonMs);
@@ -184,7 +184,7 @@ describe('a cell that the leader does not hear', () => {
       'web/0: placed on b; skipped a (not responding to the leader)',
     ]);
   });
-  test('loses nothing that it has, and takes what no other cell does', async () => {
+  test('keeps its instances, and gets new ones that fit nowhere else', async () => {
     const records = {
       desired: [buildDesired({ memoryMb: 10_000, instances: 2 })],
       actual: [buildActual({ state: 'RUNNING' as const, cellId: 'a' })],
@@ -201,10 +201,10 @@ describe('a cell that the leader does not hear', () => {
   });
 });
 
-test('a mass start is placed in portions, each of which knows what the one before took', {
+test("places a mass start in batches, each accounting for the previous one's claims", {
   timeout: 60_000,
 }, async () => {
-  // One portion is 20,000; the cells hold all but 100.
+  // A batch is 20,000 instances. The cells have capacity for all but 100.
   const [count, room] = [20_600, 10_250];
   const capacity = { memoryMb: 10_000_000, diskMb: 10_000_000, containers: room };
   const b = await brainBench(onTestFinished, {

@@ -1,4 +1,4 @@
-/** The brain evens the cells: by itself only if it was switched on, and each replacement first. */
+/** Tests automatic rebalancing, which is opt-in and starts each replacement first. */
 import { expect, onTestFinished, test } from 'vitest';
 import { buildActual, buildDesired } from '../../test/kit/builders.ts';
 import {
@@ -32,7 +32,7 @@ async function lump(settings: BrainSettings): Promise<BrainBench> {
   return bench;
 }
 
-/** Plays the cells' part: what is claimed runs and is ready, what is told to stop has gone. */
+/** Simulates the cells: makes claimed instances ready and removes retired ones. */
 async function playCells({ bbs, state, clock }: BrainBench): Promise<void> {
   for (const indexes of state.actual.values()) {
     for (const slots of indexes.values()) {
@@ -54,7 +54,7 @@ async function playCells({ bbs, state, clock }: BrainBench): Promise<void> {
   await clock.settle();
 }
 
-/** Records of LRPs that run now, the one on its way out included. */
+/** Returns the LRPs with a running instance, including evacuating ones. */
 const runningOf = ({ state }: BrainBench): Set<string> =>
   new Set(
     [...state.actual].flatMap(([guid, indexes]) =>
@@ -66,7 +66,7 @@ const runningOf = ({ state }: BrainBench): Set<string> =>
     ),
   );
 
-test('switched on: until they are even, and nothing is ever down', async () => {
+test('when enabled, evens out the cells without downtime', async () => {
   const bench = await lump({ ...defaultBrainSettings, autoRebalance: true });
   expect(events(bench.state, 'brain.rebalance')).toEqual(['brain: started an automatic rebalance: 4 moves']);
   for (let round = 0; round < 10 && bench.state.rebalance !== undefined; round++) {
@@ -81,7 +81,7 @@ test('switched on: until they are even, and nothing is ever down', async () => {
   );
 });
 
-test('stopped half way: what has no running replacement stays where it is, and nothing is ever down', async () => {
+test('when cancelled, leaves instances without a running replacement in place', async () => {
   const bench = await lump({ ...defaultBrainSettings, autoRebalance: true });
   expect(claims(bench.state)).toEqual({ a: count, b: count / 2 });
   await bench.change(rebalanceKey, undefined);
@@ -95,7 +95,7 @@ test('stopped half way: what has no running replacement stays where it is, and n
   }
 });
 
-test('never by itself otherwise', async () => {
+test('does not rebalance by default', async () => {
   const bench = await lump(defaultBrainSettings);
   await bench.clock.advance(2 * defaults.convergeSweepMs);
   expect(claims(bench.state)).toEqual({ a: count });

@@ -1,4 +1,4 @@
-/** A server that was stalled, alone or with its etcd, does not blame the cells for the leases that ended meanwhile. */
+/** Tests that a server does not mark cells as lost for leases that expired while it, or its etcd, was stalled. */
 import { expect, onTestFinished, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../test/kit/builders.ts';
 import { brainBench, events } from '../../test/kit/scheduler/brain-bench.ts';
@@ -34,7 +34,7 @@ test('a leader whose own cell has lost its lease waits for it and for the others
   expect(losses()).toBe(0);
 });
 
-test('so does a leader that lost its own lease and leads again', async () => {
+test('a re-elected leader waits for cells whose leases expired between its terms', async () => {
   const { b, term, lose, returnLate, losses } = await leading();
   term.stop();
   await term.ended;
@@ -44,7 +44,7 @@ test('so does a leader that lost its own lease and leads again', async () => {
   expect(losses()).toBe(0);
 });
 
-test('an own cell that stays away is lost after one more lease, and holds up no later loss', async () => {
+test("the leader's own cell is marked lost after one more lease, without delaying later losses", async () => {
   const { b, lose, losses } = await leading();
   await lose(own);
   await b.clock.advance(defaults.presenceTtlMs + 1_000);

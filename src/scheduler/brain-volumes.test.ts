@@ -1,4 +1,4 @@
-/** Volumes and folders of the host, through the whole brain. */
+/** End-to-end tests of scheduling with volumes and bind mounts. */
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildDesired, buildDrained, buildTask, builtAt } from '../../test/kit/builders.ts';
 import { events, taskOf, web } from '../../test/kit/scheduler/brain-bench.ts';
@@ -37,7 +37,7 @@ describe('a new volume', () => {
     expect(events(state, 'volume.created')).toEqual(['data: created empty on a for web/0']);
   });
 
-  test('brings all its users to one cell, also those that a third one ties together', async () => {
+  test('places all its users on one cell, including those linked through a third service', async () => {
     const desired = [
       { ...mounting('one', 'x'), instances: 3 },
       mounting('two', 'y'),
@@ -48,7 +48,7 @@ describe('a new volume', () => {
     expect(taskOf(state)?.cellId).toBe('a');
   });
 
-  test('is another one in each application, instance and cell', async () => {
+  test('is created separately per application, instance and cell', async () => {
     const each = [mountOf('own', { each: true })];
     const desired = [db, { ...db, guid: mounting('shop').guid, domain: 'shop' }];
     desired.push(buildDesired({ guid: 'many', instances: 2, mounts: each }));
@@ -62,7 +62,7 @@ describe('a new volume', () => {
     expect(volume('ops/own.b').home).toBe('b');
   });
 
-  test('avoids a full disk, which keeps no instance off its home', async () => {
+  test('avoids a full disk, while existing volumes there stay usable', async () => {
     const cells = [volumeCell('a', disk(10))];
     const play = await volumePlay(
       { desired: [db, mounting('old', 'kept')], cells },
@@ -102,7 +102,7 @@ test.each([
   expect(play.places()).toEqual(['0 CLAIMED b']);
 });
 
-test('volumes with different homes are a refusal until one has moved', async () => {
+test('volumes on different hosts block placement until one is moved', async () => {
   const play = await volumePlay(
     { desired: [mounting('web', 'x', 'y')] },
     buildVolume('x', 'a'),
@@ -116,20 +116,20 @@ test('volumes with different homes are a refusal until one has moved', async () 
   expect(play.places()).toEqual(['0 CLAIMED a']);
 });
 
-test('a home without room is named, although other cells have room', async () => {
+test("reports that the volume's host is full, even if other cells have capacity", async () => {
   const cells = [volumeCell('a', { capacity: { memoryMb: 100 } }), volumeCell('b')];
   const play = await volumePlay({ desired: [db], cells }, buildVolume('data', 'a'));
   expect(play.refusal()?.message).toBe('volume data is on host a, which lacks 28 MiB memory');
 });
 
-test('a record that cannot be read stops nothing, and is not replaced by an empty volume', async () => {
+test('an unreadable volume record stops no instances and is not replaced by an empty volume', async () => {
   const raw = { [volumeKey(shared)]: '{' };
   const play = await volumePlay({ desired: [{ ...db, instances: 2 }], actual: [runsOn('a')], raw });
   expect(play.places()).toEqual(['0 RUNNING a', '1 UNCLAIMED']);
   expect(play.refusal()?.message).toBe('the record of volume data cannot be read');
 });
 
-describe('a home that is away', () => {
+describe("a volume's offline host", () => {
   const sets = [{ id: 'copy', kind: 'standby', cellId: b, epoch: 1, at: builtAt } as const];
 
   test('keeps its instance waiting, and gets it back', async () => {
@@ -154,7 +154,7 @@ describe('a home that is away', () => {
     expect(play.places()).toEqual(['0 RUNNING a']);
   });
 
-  test('loses its instance with a takeover, also when it returns', async () => {
+  test('loses its instance after a takeover, even if it reconnects', async () => {
     const play = await running(buildVolume('data', 'a', { sets }));
     await play.lose('a');
     await play.setVolume(switchData(play.volume('data'), { id: 'copy', cellId: b }, builtAt));
@@ -163,7 +163,7 @@ describe('a home that is away', () => {
     expect(play.places()).toEqual(['0 CLAIMED b']);
   });
 
-  test('is given up when the volume is removed', async () => {
+  test('is no longer awaited once the volume is removed', async () => {
     const play = await running();
     await play.lose('a');
     await play.set(volumeKey(shared), undefined);
@@ -195,7 +195,7 @@ describe('a hold', () => {
     expect(play.places()).toEqual(['0 RUNNING a']);
   });
 
-  test('takes back a task that has not started', async () => {
+  test('unassigns a task that has not started', async () => {
     const play = await volumePlay({ tasks: [buildTask({ mounts: [mountOf('data')] })] });
     expect(taskOf(play.state)?.cellId).toBe('a');
     await play.setVolume({ ...play.volume('data'), hold });
@@ -269,7 +269,7 @@ describe('a drain', () => {
     expect(play.places()).toEqual(['0 RUNNING a']);
   });
 
-  test('stops the writer of a shared volume first, and only when another cell takes it', async () => {
+  test("stops a shared volume's writer first, but only once another cell can run it", async () => {
     const play = await volumePlay({ desired: [db], actual: [runsOn('a')], cells: [volumeCell('a')] }, shared);
     await play.set(cellSpecKey(a), buildDrained('a'));
     await play.clock.advance(defaults.convergeSweepMs);
@@ -296,14 +296,14 @@ describe('a lost cell with a shared volume', () => {
   test.each([
     ['only reads', buildDesired({ mounts: [mountOf('data', { readOnly: true })] })],
     ['is one of several writers', { ...db, instances: 2 }],
-  ])('has an instance replaced at once that %s', async (_what, lrp) => {
+  ])('immediately replaces an instance that %s', async (_what, lrp) => {
     const play = await running(shared, lrp);
     await play.lose('a');
     expect(play.places()).toContainEqual(expect.stringMatching(/^0 CLAIMED [bc]/));
   });
 });
 
-test('plans and why know the home', async () => {
+test("plans and placement explanations account for the volume's host", async () => {
   const { state } = await volumePlay(
     {
       desired: [db, { ...mounting('logs'), mounts: undefined }],
@@ -342,9 +342,9 @@ test('a rebalance moves nothing that has a volume', async () => {
   expect(plan(state, { kind: 'rebalance', maxMoves: 9 }, builtAt).moves).toEqual([]);
 });
 
-// Each step of the play also checks that no instance writes beside its replacement.
+// Each simulation step also checks that no instance writes concurrently with its replacement.
 test.each(Array.from({ length: 24 }, (_, seed) => seed))(
-  'random faults end with one instance at home (seed %i)',
+  "after random faults, exactly one instance runs on the volume's host (seed %i)",
   async (seed) => {
     const rng = seededRng(seed);
     const isShared = seed % 3 === 0;

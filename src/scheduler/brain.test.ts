@@ -1,7 +1,4 @@
-/**
- * A term of the brain: how it begins, waits, survives and ends, that it wakes when something is due, and that
- * it writes nothing once somebody else leads.
- */
+/** Tests a leadership term: startup, timers, store outages, fencing and shutdown. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { buildActual, buildDesired, buildTask, builtAt } from '../../test/kit/builders.ts';
 import {
@@ -19,7 +16,7 @@ import { encode } from '../store/core/codec.ts';
 import { desiredKey, eventKey, leaderKey, presenceKey, root } from '../store/core/keys.ts';
 
 describe('a term', () => {
-  test('begins with the default domain and a line in the journal', async () => {
+  test('starts by creating the default domain and logging an event', async () => {
     const b = await brainBench(onTestFinished, { domains: [] });
     await b.lead();
     await b.clock.advance(soonMs);
@@ -29,7 +26,7 @@ describe('a term', () => {
     expect(b.brain.stats()).toMatchObject({ leading: true, unplaced: 0 });
   });
 
-  test('ends when it is told to', async () => {
+  test('ends when it is stopped, leaving no timers', async () => {
     const b = await brainBench(onTestFinished);
     const before = b.clock.pendingTimers;
     const { ended, stop } = await b.lead();
@@ -40,7 +37,7 @@ describe('a term', () => {
     expect(b.clock.pendingTimers).toBe(before);
   });
 
-  test('[diego 359] ends at the first write after somebody else leads, and that write is not done', async () => {
+  test('[diego 359] ends when a write is fenced by a new leader, without applying it', async () => {
     const b = await brainBench(onTestFinished, { cells: ['a'] });
     const { ended } = await b.lead();
     await b.clock.advance(soonMs);
@@ -51,7 +48,7 @@ describe('a term', () => {
     expect(b.state.actual.size).toBe(0);
   });
 
-  test('[diego 257] waits for its own leader key: what the old leader placed is not placed again', async () => {
+  test("[diego 257] does not redo the previous leader's placements", async () => {
     const b = await brainBench(onTestFinished, {
       desired: [buildDesired({ instances: 2 })],
       cells: ['a', 'b'],
@@ -80,7 +77,7 @@ describe('a term', () => {
     expect(ordinary(b.state)?.state).toBe('CLAIMED');
   });
 
-  test('[diego 269] looks at everything when a domain becomes fresh: what nobody desires goes at once', async () => {
+  test('[diego 269] immediately removes undesired instances when their domain becomes fresh', async () => {
     const b = await brainBench(onTestFinished, { actual: [buildActual({ domain: 'apps' })] });
     await b.lead();
     await b.clock.advance(soonMs);
@@ -90,7 +87,7 @@ describe('a term', () => {
     expect(ordinary(b.state)).toBeUndefined();
   });
 
-  test('[A.8 22] [diego 266, 364] outlives a store that does not answer, and a commit whose answer is lost', async () => {
+  test('[A.8 22] [diego 266, 364] survives a store outage and a lost commit response', async () => {
     const b = await brainBench(onTestFinished, { cells: ['a'] });
     await b.lead();
     await b.clock.advance(soonMs);
@@ -107,7 +104,7 @@ describe('a term', () => {
 });
 
 describe('time', () => {
-  test('[diego 122] a crashed instance is restarted when its wait is over, not at the next sweep', async () => {
+  test('[diego 122] restarts a crashed instance when its backoff ends, not at the next sweep', async () => {
     const b = await brainBench(onTestFinished, { desired: [buildDesired()], cells: ['a'] });
     await b.lead();
     await b.clock.advance(defaults.convergeSweepMs / 2);
@@ -130,8 +127,8 @@ describe('time', () => {
   });
 });
 
-describe('the journal', () => {
-  test('is cut to its bound in a sweep', async () => {
+describe('the event log', () => {
+  test('is trimmed to its limit during a sweep', async () => {
     const b = await brainBench(onTestFinished, { cells: ['a'] });
     const line = encode('event', { v: 1, type: 'lrp.changed', at: builtAt, subject: 'web', message: 'x' });
     const count = defaults.eventsMax + 500;
@@ -164,7 +161,7 @@ describe('the journal', () => {
     expect(types[0]).toBe('lrp.changed');
     expect(types).toContain('events.dropped');
   });
-  test('tells of a record that cannot be read once, also after a change of leader', async () => {
+  test('reports an unreadable record once, even across a leader change', async () => {
     const b = await brainBench(onTestFinished, { raw: { '/skep/v1/desired/bad': '{}' } });
     const first = await b.lead();
     await b.clock.advance(2 * defaults.convergeSweepMs);

@@ -1,4 +1,4 @@
-/** The decision trace of a brain over the store in memory: what its lines say, and that it costs nothing while off. */
+/** Tests the decision trace against an in-memory store: its output, and that it does no work while disabled. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   buildActual,
@@ -15,7 +15,7 @@ import { DecisionTrace, linesMax } from './decision-trace.ts';
 
 type Line = Record<string, unknown>;
 
-/** A brain that leads, with a trace whose lines are kept. */
+/** Starts a leading brain and collects its trace lines. */
 async function traced(records: Parameters<typeof brainBench>[1], isOn = true) {
   const lines: Line[] = [];
   const sink = { isOn, write: (line: string) => void lines.push(JSON.parse(line) as Line) };
@@ -29,7 +29,7 @@ async function traced(records: Parameters<typeof brainBench>[1], isOn = true) {
 }
 
 describe('the decision trace', () => {
-  test('tells where things were placed, with both scores, and closes the pass with its size', async () => {
+  test('logs each placement with both scores, followed by a pass summary', async () => {
     const { bench, lines, of } = await traced({
       desired: [buildDesired({ instances: 2 })],
       tasks: [buildTask()],
@@ -65,7 +65,7 @@ describe('the decision trace', () => {
     expect(lines.length).toBe(before);
   });
 
-  test('tells what was refused once for all that share the reasons, with counts, nearest cell and remedy', async () => {
+  test('logs one line per refusal reason, with counts, the nearest cell and a fix', async () => {
     const { of } = await traced({
       desired: [buildDesired({ instances: 30, memoryMb: 5_000 })],
       cells: ['a', 'b'],
@@ -84,7 +84,7 @@ describe('the decision trace', () => {
     expect(of('pass')[0]).toMatchObject({ refused: 30, waiting: 30 });
   });
 
-  test('tells what the converger did and by which rule', async () => {
+  test('logs each converger decision with its rule', async () => {
     const { of } = await traced({
       desired: [buildDesired()],
       actual: [
@@ -98,7 +98,7 @@ describe('the decision trace', () => {
     expect(of('decided').every(({ because }) => typeof because === 'string' && because !== '')).toBe(true);
   });
 
-  test('asks nothing of the auction and writes nothing while it is off, and begins when it is switched on', async () => {
+  test('writes nothing and requests no explanations until it is enabled', async () => {
     const { bench, sink, lines } = await traced({ desired: [buildDesired()], cells: ['a'] }, false);
     expect(lines).toEqual([]);
     expect(new DecisionTrace(sink).explainMax).toBe(0);
@@ -108,7 +108,7 @@ describe('the decision trace', () => {
     expect(lines.map(({ subject }) => subject)).toContain('late/0');
   });
 
-  test('looks at nothing it is told while it is off', () => {
+  test('does not inspect its input while disabled', () => {
     const untouchable = new Proxy([], {
       get: (_, name) => {
         throw new Error(`it looks at ${String(name)}`);
@@ -121,7 +121,7 @@ describe('the decision trace', () => {
     expect(trace.explainMax).toBe(0);
   });
 
-  test('a pass that decides more than it may tell says how much it left out, and marks conflicts', () => {
+  test('reports how many lines a large pass omitted, and marks conflicts', () => {
     const lines: Line[] = [];
     const trace = new DecisionTrace({
       isOn: true,

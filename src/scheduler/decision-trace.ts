@@ -7,7 +7,7 @@ import { decisionLine, type ExplainLine, placementLine, refusalLines } from './c
 import type { Decision } from './core/decision.ts';
 import type { BrainObserver, PassSummary } from './ports.ts';
 
-/** Where the lines go. It never waits. It drops what it cannot take, and reports how much. */
+/** The trace's destination. It never blocks, but drops excess lines and reports how many. */
 export interface ExplainSink {
   readonly isOn: boolean;
   /** One line, without the line break. */

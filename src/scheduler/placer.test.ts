@@ -1,4 +1,4 @@
-/** How the placer writes claims, and what it leaves behind when not all writes succeed. */
+/** Tests how the placer writes claims and recovers from failed writes. */
 import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildState } from '../../test/kit/builders.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
@@ -10,8 +10,8 @@ import { Placer } from './placer.ts';
 import { TermWriter } from './term-writer.ts';
 
 /**
- * LRPs of 600 MiB each that wait for a place. By default two of them, and one cell of 1,000 MiB.
- * @param answer of the store to a claim
+ * Sets up pending LRPs of 600 MiB each. By default there are two, and one cell of 1,000 MiB.
+ * @param answer the store's response to a claim
  */
 function fixture(
   answer: (mutation: Mutation) => MutationOutcome,
@@ -51,7 +51,7 @@ function fixture(
 const written: MutationOutcome = { committed: true, revision: 7 };
 const isOf = (guid: string, { puts: [put] }: Mutation): boolean => put?.key.includes(`/${guid}/`) === true;
 
-test('a claim that conflicts gives its room back: what was refused for it is placed with the next', async () => {
+test('a conflicting claim releases its capacity for the next auction', async () => {
   const { placer, state } = fixture((mutation) => (isOf('api', mutation) ? { committed: false } : written));
   await placer.place(state, false);
   expect(placer.waitingCount).toBe(1);
@@ -59,7 +59,7 @@ test('a claim that conflicts gives its room back: what was refused for it is pla
   expect([placer.waitingCount, placer.placedCount]).toEqual([0, 1]);
 });
 
-test('after a write whose outcome is not known the cells are read anew', async () => {
+test('reloads the cells after a write with an unknown outcome', async () => {
   let isUp = false;
   const { placer, state } = fixture(() => {
     if (!isUp) throw new SkepError('Unavailable', 'no quorum');
@@ -67,7 +67,7 @@ test('after a write whose outcome is not known the cells are read anew', async (
   });
   await expect(placer.place(state, false)).rejects.toThrow('no quorum');
   isUp = true;
-  // Nothing was written: the one place is still free, by the state.
+  // Nothing was written, so the state still shows the capacity as free.
   await placer.place(state, false);
   expect(placer.placedCount).toBe(1);
 });

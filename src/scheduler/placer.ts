@@ -1,6 +1,6 @@
 /**
- * Keeps the list of work that needs a place. It holds an auction when that may help, writes the claims, and notes in
- * the records why the rest has no place.
+ * Maintains the queue of unplaced workloads. It runs an auction when one may help, writes the claims, and records why
+ * the rest could not be placed.
  */
 
 import type { Clock } from '../base/clock.ts';
@@ -48,7 +48,7 @@ interface Decided {
   readonly unheard: ReadonlySet<CellId>;
 }
 
-/** How to hold an auction. */
+/** Options for one auction. */
 interface Terms {
   readonly sweep: boolean;
   readonly counts: boolean;
@@ -58,13 +58,13 @@ interface Terms {
 }
 
 /**
- * How much work one auction places. When many instances start at once, several auctions follow each other. So the
- * server can do other work in between, and cells start the first instances while the last are being placed.
+ * Maximum workloads per auction. A mass start uses several, so the server stays responsive and cells can start the
+ * first instances while the last are being placed.
  */
 const portionMax = 20_000;
-/** Work in one step: about 10 ms of one core. */
+/** Workloads per step, which takes about 10 ms of CPU time. */
 const workPerStep = 4_000;
-/** Cells in one step, each with up to 250 claims: about 40 ms of one core. */
+/** Cells per step. With up to 250 claims each, a step takes about 40 ms of CPU time. */
 const cellsPerStep = 64;
 
 export interface PlacerOptions {
@@ -75,21 +75,21 @@ export interface PlacerOptions {
   readonly caughtUp: (revision: number) => Promise<void>;
   /** Aborts when the term ends. */
   readonly signal: AbortSignal;
-  /** Cells that are present, but that the leader does not hear now. They are used last. */
+  /** Returns registered cells that are not responding to the leader. They are used last. */
   readonly unheard: () => Promise<ReadonlySet<CellId>>;
   readonly observers: readonly BrainObserver[];
-  /** Receives decisions that the placer has tried to write, and those of them that were written. */
+  /** Receives the decisions that the placer attempted, and those that were committed. */
   readonly decided: (tried: readonly Decision[], written: readonly Decision[]) => void;
 }
 
 export class Placer {
   readonly #options: PlacerOptions;
   #waiting = new Map<string, Work>();
-  /** What the auction in progress has left without a place. It becomes the list when the auction ends. */
+  /** Workloads that the current auction could not place. They become the queue when it ends. */
   #left = new Map<string, Work>();
-  /** Listed work that has no record yet: see `takeReplaces`. */
+  /** Queued replacements that have no record yet. See `takeReplaces`. */
   #replaces = new Map<Work, DecisionOf<'replace'>>();
-  /** How much of the list that auction has placed so far. */
+  /** How many queued workloads the current auction has placed so far. */
   #placedNow = 0;
   readonly #usage = new KeptUsage();
   /** Something changed on a cell since the last auction. */
@@ -103,7 +103,7 @@ export class Placer {
     this.#options = options;
   }
 
-  /** How many instances and tasks need a place. */
+  /** Number of instances and tasks waiting to be placed. */
   get waitingCount(): number {
     return this.#waiting.size - this.#placedNow;
   }
@@ -122,8 +122,8 @@ export class Placer {
   }
 
   /**
-   * Takes the decisions to replace an instance of a lost cell, where it can. The next auction writes each together with
-   * the claim or the refusal of its replacement. Returns the decisions that the caller must write.
+   * Takes over `replace` decisions where possible, so that the next auction writes each together with its replacement's
+   * claim or placement error. Returns the decisions that the caller must still write.
    */
   async takeReplaces(state: ClusterState, decisions: readonly Decision[]): Promise<Decision[]> {
     const others: Decision[] = [];
@@ -139,13 +139,13 @@ export class Placer {
     return others;
   }
 
-  /** Clears the list. A full pass of the converger fills it again. */
+  /** Clears the queue. A full converger pass refills it. */
   forget(): void {
     this.#waiting.clear();
     this.#replaces.clear();
   }
 
-  /** Takes in a change of the state. */
+  /** Applies a state change. */
   hear(touched: Touched, state: ClusterState): void {
     this.#usage.hear(touched, state);
     this.#heard ||= touched.all || touched.cells.size > 0 || touched.assignments.size > 0;
@@ -153,12 +153,12 @@ export class Placer {
   }
 
   /**
-   * Holds an auction if there is new work or new room, and in every sweep. A sweep also uses up one try of each task
-   * without a place.
+   * Runs an auction if there are new workloads or new capacity, and in every sweep. A sweep also uses up one attempt of
+   * each unplaced task.
    */
   async place(state: ClusterState, sweep: boolean): Promise<void> {
     this.#heedSettings(state);
-    // The free room matters only when something needs a place.
+    // Skip reading cell usage if nothing is queued.
     if (this.#waiting.size === 0) return;
 
     const joinable = this.#heard && this.#someFollow();
@@ -180,7 +180,7 @@ export class Placer {
       await this.#placeAll(state, work, terms);
       this.#waiting = this.#left;
     } catch (error) {
-      // Nobody knows what was written. The next pass first waits until the server's copy has it.
+      // The outcome of the writes is unknown. The next pass first waits for the replica to catch up.
       this.#usage.forget();
       this.#newWork = true;
       throw error;
@@ -192,8 +192,8 @@ export class Placer {
   }
 
   /**
-   * Decides the next portion while the last one is being written. The room of those claims already counts as taken. The
-   * server's copy is never more than two portions behind.
+   * Decides the next batch while the previous one is being written, with its capacity already reserved. The replica is
+   * never more than two batches behind.
    */
   async #placeAll(state: ClusterState, work: readonly Work[], terms: Terms): Promise<void> {
     const { writer, caughtUp } = this.#options;
@@ -253,7 +253,7 @@ export class Placer {
     this.#left.set(key, this.#waiting.get(key) ?? work);
   }
 
-  /** Lets the server do other work: heartbeats, answers, and the lease of this term. */
+  /** Yields so that the server can handle heartbeats, requests and this term's lease. */
   #rest(): Promise<void> {
     return this.#options.clock.sleep(0, this.#options.signal);
   }
@@ -269,7 +269,7 @@ export class Placer {
     await this.#refuse(refused);
   }
 
-  /** With other settings, refused work may fit, and preemption needs more data about each cell. */
+  /** After a settings change, rejected workloads may fit, and preemption may need more data about each cell. */
   #heedSettings(state: ClusterState): void {
     const settings: BrainSettings = state.settings?.value ?? defaultBrainSettings;
     if (settings === this.#settings) return;
@@ -278,7 +278,7 @@ export class Placer {
     this.#newWork = true;
   }
 
-  /** Whether something waits for an instance of another LRP. Then any new claim may help it. */
+  /** Whether any queued workload uses `sameCellAs`, in which case any new claim may unblock it. */
   #someFollow(): boolean {
     for (const { rules } of this.#waiting.values()) if (rules.sameCellAs !== undefined) return true;
     return false;
@@ -291,7 +291,10 @@ export class Placer {
     decided(decisions, await writer.commit(decisions, (decision) => decisionMutation(decision, context)));
   }
 
-  /** Reads the listed work from the state again. Skips work that needs no place now. `several`: LRPs with more records. */
+  /**
+   * Rereads the queued workloads from the state, skipping those that no longer need placing. `several` lists LRPs with
+   * more than one record.
+   */
   async #stillWaiting(
     state: ClusterState,
     listed: readonly Work[],
@@ -316,8 +319,8 @@ export class Placer {
   }
 
   /**
-   * A claim that was not written gives its room back. It also leaves the list: the record that changed brings it back.
-   * Work with mounts stays listed, because its claim also fails when only the progress of a copy has changed.
+   * A conflicting claim releases its capacity and leaves the queue, because the changed record requeues it. Workloads
+   * with mounts stay queued, because mere copy progress also makes their claims conflict.
    */
   async #claim(state: ClusterState, { placed, unheard }: Decided): Promise<void> {
     const { writer, observers } = this.#options;
@@ -363,13 +366,16 @@ export class Placer {
   }
 }
 
-/** Claims of one cell are written together. Then the cell gets one message, and its reports come together too. */
+/** Groups claims by cell, so that each cell gets one message and its reports also arrive together. */
 function byCell(placements: readonly Placement[]): readonly Placement[] {
   if (placements.length <= defaults.txnMaxItems) return placements;
   return [...Map.groupBy(placements, ({ cellId }) => cellId).values()].flat();
 }
 
-/** An update may give an instance without a place another definition, or take away its egress rules. A volume may be free now. */
+/**
+ * Whether the workload warrants a new auction: it is new, its definition or requirements changed, or its volumes may
+ * now be free.
+ */
 function isNews(known: Work | undefined, work: Work): boolean {
   if ((work.storage ?? known?.storage) !== undefined) return true;
   if (known?.kind !== 'lrp' || work.kind !== 'lrp') return known === undefined;

@@ -12,7 +12,7 @@ import { createPlanner } from './planner.ts';
 const forever = new AbortController().signal;
 const question: WhatIf = { kind: 'loseZone', zone: 'z0' };
 
-/** A clock by which every step takes longer than a slice may. */
+/** A clock on which every step exceeds the time slice. */
 function slowClock(): VirtualClock & { readonly rests: () => number } {
   const clock = virtualClock(builtAt);
   let askedCount = 0;
@@ -28,14 +28,14 @@ function slowClock(): VirtualClock & { readonly rests: () => number } {
   };
 }
 
-/** Lets what was begun go on to its end. */
+/** Runs the clock until the promise settles. */
 async function ended<T>(clock: VirtualClock, begun: Promise<T>): Promise<T> {
   begun.catch(() => undefined);
   await clock.runAll(1_000);
   return begun;
 }
 
-/** Makes a state the same as another. */
+/** Replaces a state's contents with those of another. */
 function become(state: MutableState, other: MutableState): void {
   const slots = [...other.actual.values()].flatMap((indexes) => [...indexes.values()]);
   const actual = slots.flatMap(({ ordinary }) => ordinary ?? []);
@@ -46,7 +46,7 @@ function become(state: MutableState, other: MutableState): void {
   });
 }
 
-test('a question is played in slices, and comes to the same', async () => {
+test('computes the same plan in time slices', async () => {
   const clock = slowClock();
   const state = crowd(3);
   const answer = await ended(clock, createPlanner().plan(state, question, clock, forever));
@@ -54,7 +54,7 @@ test('a question is played in slices, and comes to the same', async () => {
   expect(clock.rests()).toBeGreaterThan(5);
 });
 
-test('another one is refused meanwhile, and played afterwards', async () => {
+test('rejects a concurrent plan, and accepts it afterwards', async () => {
   const clock = slowClock();
   const state = crowd(3);
   const planner = createPlanner();
@@ -67,7 +67,7 @@ test('another one is refused meanwhile, and played afterwards', async () => {
   expect(await ended(clock, planner.plan(state, question, clock, forever))).toEqual(answer);
 });
 
-test('who gives a question up, or asks for what is not there, frees the planner', async () => {
+test('is available again after an aborted or failed plan', async () => {
   const clock = slowClock();
   const state = crowd(3);
   const planner = createPlanner();
@@ -81,7 +81,7 @@ test('who gives a question up, or asks for what is not there, frees the planner'
 });
 
 test.each(['loseZone', 'drain', 'scale', 'rebalance'] as const)(
-  'the state may become another one between two steps (%s)',
+  'tolerates the state being replaced between steps (%s)',
   (kind) => {
     for (let seed = 0; seed < 15; seed++) {
       const rng = seededRng(seed);

@@ -1,7 +1,6 @@
 /**
- * Answers the API's questions "what would happen if" and "why is this instance here". It changes nothing. With 250,000
- * instances a plan takes seconds of the thread that also receives heartbeats. So it runs in short steps, and one plan
- * at a time.
+ * Computes plans and placement explanations for the API, without changing anything. With 250,000 instances a plan takes
+ * seconds on the thread that also handles heartbeats, so plans run in short steps, one at a time.
  */
 
 import type { Clock } from '../base/clock.ts';
@@ -23,7 +22,7 @@ interface PlaceExplainer {
   readonly eligibleHosts: typeof eligibleHosts;
   readonly commonHome: typeof commonHome;
   standing(state: ClusterState, guid: ProcessGuid, index: number, now: Millis): InstanceScores | undefined;
-  /** Rejects with the reason of the signal. */
+  /** Rejects with the signal's reason if it is aborted. */
   shortfall(
     state: ClusterState,
     name: { readonly guid: string; readonly index?: number | undefined },
@@ -46,8 +45,8 @@ export function createExplainer(): PlaceExplainer {
 
 interface WhatIfPlanner {
   /**
-   * Throws `ResourceNotFound` when there is no such LRP, cell or zone, `Busy` while another plan is made, and the
-   * reason of the signal.
+   * Throws `ResourceNotFound` for an unknown LRP, cell or zone, `Busy` while another plan is running, or the signal's
+   * reason.
    */
   plan(state: ClusterState, request: WhatIf, clock: Clock, signal: AbortSignal): Promise<PlanOutcome>;
 }

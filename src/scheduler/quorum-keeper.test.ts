@@ -23,13 +23,13 @@ interface Bench {
   readonly members: FakeMembers;
   /** Hosts that were told to become servers. */
   readonly ordered: string[];
-  /** What a removed server's certificates come to; undefined without TLS. */
+  /** Revokes a removed server's certificates. Undefined without TLS. */
   certificates: ServerCertificates | undefined;
-  /** What the next orders answer. */
+  /** The error that promotion requests fail with, if any. */
   refusal: SkepError | undefined;
   put(key: string, decoded: RecordValue): Promise<void>;
   host(name: string, serving?: { can: boolean; is: boolean }): Promise<void>;
-  /** Another server leads: the fence of the term that runs is gone. */
+  /** Makes another server the leader, which invalidates the current term's fence. */
   depose(): Promise<void>;
   lead(): Promise<void>;
   told(): string[];
@@ -85,7 +85,7 @@ async function bench(...servers: string[]): Promise<Bench> {
   return made;
 }
 
-test('makes two hosts servers, one after the other, and says so in the journal', async () => {
+test('promotes two hosts one at a time and logs events', async () => {
   const { clock, members, ordered, host, lead, told } = await bench('h1');
   for (const name of ['h1', 'h2', 'h3']) await host(name, { can: true, is: name === 'h1' });
   await lead();
@@ -108,7 +108,7 @@ test('makes two hosts servers, one after the other, and says so in the journal',
   ]);
 });
 
-test('the wait for a silent server goes on under another leader', async () => {
+test('the replacement timer for an unresponsive server survives a leader change', async () => {
   const first = await bench('h1', 'h2', 'h3');
   const { clock, members, host, lead, depose, replica } = first;
   await host('h4');
@@ -127,7 +127,7 @@ test('the wait for a silent server goes on under another leader', async () => {
   expect(members.calls).toEqual(['remove h3']);
 });
 
-test('a server that was removed is out of the record of servers, and the host in its place is told', async () => {
+test("deletes a removed server's record and promotes its replacement", async () => {
   const { clock, members, host, lead, put, replica, ordered, told } = await bench('h1', 'h2', 'h3');
   await put(settingsKey, { ...defaultBrainSettings, serverReplaceAfterMs: 4_000 });
   const record = { v: 1, server: 'h3', apiAddress: 'h3:7400', memberId: 'id-h3', version: '1', startedAt: 0 };
@@ -145,7 +145,7 @@ const removal = (server: string) =>
   ({ kind: 'remove', server, at: 0, by: 'alice', reason: 'asked for' }) as const;
 const revokedAt = revokedKey('S3');
 
-/** Revokes one certificate for as long as nobody has touched the record of its host. */
+/** Revokes one certificate, provided that its host's record is unchanged. */
 function revoking(it: Bench): ServerCertificates {
   return {
     leaving: async (server, { by }) => {
@@ -168,7 +168,7 @@ function revoking(it: Bench): ServerCertificates {
   };
 }
 
-test('what a removed server holds is revoked in the step that ends its removal, and the journal says so', async () => {
+test("revokes a removed server's certificates atomically with the removal, and logs it", async () => {
   const it = await bench('h1', 'h2', 'h3');
   it.certificates = revoking(it);
   await it.put(quorumKey, { ...emptyQuorum, change: removal('h3') });
@@ -187,7 +187,7 @@ test('what a removed server holds is revoked in the step that ends its removal, 
   );
 });
 
-test('a leader that dies between the removal and the revocation leaves it to the next one', async () => {
+test('the next leader completes the revocation if the leader dies after the removal', async () => {
   const it = await bench('h1', 'h2', 'h3');
   const dying = new Error('the leader dies here');
   it.certificates = { leaving: () => Promise.reject(dying) };
@@ -206,7 +206,7 @@ test('a leader that dies between the removal and the revocation leaves it to the
   expect(it.members.calls).toEqual(['remove h3']);
 });
 
-test('a certificate that was made in between is looked at again', async () => {
+test('retries the revocation if a certificate was issued concurrently', async () => {
   const it = await bench('h1', 'h2', 'h3');
   const honest = revoking(it);
   let asked = 0;
@@ -227,7 +227,7 @@ test('a certificate that was made in between is looked at again', async () => {
   expect(it.told().filter((line) => line.startsWith('server.removed'))).toHaveLength(1);
 });
 
-test('nothing is revoked of a server that stays one', async () => {
+test('revokes nothing if the removal fails', async () => {
   const it = await bench('h1', 'h2', 'h3');
   it.certificates = revoking(it);
   for (const name of ['h1', 'h2']) it.members.silent.add(name);
@@ -238,7 +238,7 @@ test('nothing is revoked of a server that stays one', async () => {
   expect(it.replica.state.revoked.size).toBe(0);
 });
 
-test('the lead is handed over before the leader is removed', async () => {
+test('transfers leadership before removing the leader', async () => {
   const { clock, members, lead, put } = await bench('h1', 'h2', 'h3');
   const change = { kind: 'remove', server: 'h1', at: clock.now(), by: 'alice', reason: 'asked for' } as const;
   await put(quorumKey, { ...emptyQuorum, change });
@@ -247,7 +247,7 @@ test('the lead is handed over before the leader is removed', async () => {
   expect(members.calls).toEqual(['handOver h1 h2', 'remove h1']);
 });
 
-test('a host that refuses is left alone, with its reason in the record and the journal', async () => {
+test('skips a host that rejects promotion, and records and logs its reason', async () => {
   const it = await bench('h1');
   it.refusal = new SkepError('InvalidStateTransition', 'it can be no server: no etcd');
   for (const name of ['h2', 'h3']) await it.host(name);
@@ -258,7 +258,7 @@ test('a host that refuses is left alone, with its reason in the record and the j
   expect(it.told()).toContain('server.unchanged h2: could not become a server: it can be no server: no etcd');
 });
 
-test('an order that nobody answers is given again', async () => {
+test('retries a promotion request if the host is unreachable', async () => {
   const it = await bench('h1');
   it.refusal = new SkepError('Unavailable', 'no link');
   for (const name of ['h2', 'h3']) await it.host(name);
@@ -270,7 +270,7 @@ test('an order that nobody answers is given again', async () => {
   expect(it.ordered).toContain('h2');
 });
 
-test('a leader that was deposed changes nothing any more', async () => {
+test('a deposed leader makes no further changes', async () => {
   const { clock, members, lead, depose, put, host, ordered } = await bench('h1');
   await put(settingsKey, { ...defaultBrainSettings, autoServers: true });
   await lead();
@@ -282,7 +282,7 @@ test('a leader that was deposed changes nothing any more', async () => {
   expect(members.calls).toEqual([]);
 });
 
-test('the record is written when something changes, not at every look', async () => {
+test('writes the record only when something changes', async () => {
   const { clock, lead, bbs, host } = await bench('h1');
   await host('h2');
   await lead();
@@ -292,7 +292,7 @@ test('the record is written when something changes, not at every look', async ()
   expect(bbs.store.revision).toBe(revision);
 });
 
-test('a request that comes while the leader waits for a dead server is carried out', async () => {
+test('handles a removal request that arrives while polling a dead server', async () => {
   const { clock, members, lead, put, replica } = await bench('h1', 'h2', 'h3');
   members.silent.add('h3');
   const { statuses } = members;
@@ -307,7 +307,7 @@ test('a request that comes while the leader waits for a dead server is carried o
 test.each([
   ['remove', 'h3'],
   ['handOver', 'h1'],
-] as const)('while etcd refuses to %s, the record says why, and the change ends', async (step, server) => {
+] as const)('records the error while %s fails in etcd, then gives up', async (step, server) => {
   const { clock, members, lead, put, replica } = await bench('h1', 'h2', 'h3');
   members[step] = () => Promise.reject(new SkepError('Unavailable', 'etcd says no'));
   await put(quorumKey, { ...emptyQuorum, change: { ...removal(server), at: clock.now() } });

@@ -1,7 +1,7 @@
 /**
- * Adds, replaces and removes servers while this one leads. Every two seconds it asks all members, lets core/quorum.ts
- * decide, and takes the next step. The record `brain/quorum` holds everything, so the next leader continues. It does
- * not run with an outside etcd.
+ * Adds, replaces and removes servers while this one is the leader. Every two seconds it polls the members and takes the
+ * step that core/quorum.ts chooses. All state is in `brain/quorum`, so the next leader can resume. Not used with an
+ * external etcd.
  */
 import { type Clock, pause, toNextBeat } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
@@ -31,8 +31,8 @@ import { type ChangeMove, endedChange, nextMove, withReason } from './core/quoru
 
 export interface ServerOrders {
   /**
-   * Resolves when the host has begun, or is a server already. Throws the refusal of the host. Throws `Unavailable` when
-   * the host is not connected or does not answer.
+   * Resolves once the host has begun its promotion or is already a server. Throws the host's error if it rejects the
+   * request, or `Unavailable` if it is unreachable.
    */
   serve(host: string, options: { readonly signal: AbortSignal; readonly by: string }): Promise<void>;
 }
@@ -64,7 +64,7 @@ export interface QuorumKeeperOptions {
   readonly log: Log;
 }
 
-/** How long to wait before a failed order is given again. */
+/** Delay before retrying a failed promotion request. */
 const orderAgainMs = 3_000;
 
 /** Runs until the signal of the term aborts. It logs errors and tries again. */
@@ -114,7 +114,7 @@ class Keeper {
   async #look(state: ClusterState): Promise<void> {
     if (state.corrupt.has(quorumKey)) return;
     const now = this.#options.clock.now();
-    // The state changes while the members answer. A write must compare the revision that it was planned from.
+    // The state can change while the members are polled, so the write must compare the revision it was planned from.
     const before = state.quorum;
     const record = before?.value ?? emptyQuorum;
     const members = await this.#members(record.change !== undefined);
@@ -141,7 +141,7 @@ class Keeper {
   async #members(isChanging: boolean): Promise<MemberView[]> {
     const { members, statuses } = this.#options;
     const { signal } = this.#term;
-    // While no change is in progress, the last answers that the election got are good enough.
+    // With no change in progress, the election's cached statuses are fresh enough.
     const maxAgeMs = isChanging ? 0 : defaults.raftStatusAgeMs;
     const listed = await members.list({ signal, maxAgeMs });
     const answered = await statuses({ signal, maxAgeMs });
@@ -167,7 +167,7 @@ class Keeper {
     });
   }
 
-  /** Writes the new record if it differs. Undefined: somebody else changed it in the meantime. */
+  /** Writes the record if it changed. Returns undefined on a write conflict. */
   async #keep(before: Stored | undefined, planned: Quorum, now: Millis): Promise<Stored | undefined> {
     // The schema puts the fields into the order in which they are read back.
     if (
@@ -298,5 +298,5 @@ function told(
     : ['server.removed', server, `is no longer a server: ${reason}`];
 }
 
-/** A member that never started has no name, so its address stands for it. */
+/** A member that never started has no name, so use its address. */
 const nameOf = ({ server, peerUrls, id }: Member): string => server || peerUrls[0] || id;

@@ -1,4 +1,4 @@
-/** Names the request behind an event of the brain, in the event and in the log of the leader. */
+/** Attributes a brain event to the request that caused it, both in the event and in the leader's log. */
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { ClusterEvent } from '../model/event.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { RunningWrites } from './running-writes.ts';
 
-/** A write that ends when it is told to. */
+/** A write that the test completes manually. */
 function gate(): { write: () => Promise<void>; end: (error?: Error) => void; begun: boolean } {
   const ends = Promise.withResolvers<void>();
   const it = {
@@ -17,7 +17,7 @@ function gate(): { write: () => Promise<void>; end: (error?: Error) => void; beg
 
 const soon = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test('a write waits until the oldest one has ended', async () => {
+test('at the limit, a new write waits for the oldest to finish', async () => {
   const writes = new RunningWrites(2);
   const [first, second, third] = [gate(), gate(), gate()];
   await writes.begin(first.write);
@@ -33,7 +33,7 @@ test('a write waits until the oldest one has ended', async () => {
   await writes.end();
 });
 
-test('after a failure no write begins, and the error waits for the writes that still run', async () => {
+test('after a failure, starts no new write and throws once running writes finish', async () => {
   const writes = new RunningWrites(3);
   const [first, second, third] = [gate(), gate(), gate()];
   await writes.begin(first.write);

@@ -13,7 +13,7 @@ export class RunningWrites {
     this.#max = max;
   }
 
-  /** Waits until there is room for one more write, then begins it. */
+  /** Waits for a free slot, then starts the write. */
   async begin(write: () => Promise<void>): Promise<void> {
     if (this.#running.length >= this.#max) await this.#running.shift();
     if (this.#errors.length > 0) await this.end();

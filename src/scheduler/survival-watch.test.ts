@@ -1,4 +1,4 @@
-/** The watch over survivable losses: follows the state, and no more often than it may. */
+/** Tests that the survivability analysis tracks the state and is rate limited. */
 import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, clusterRecords } from '../../test/kit/builders.ts';
 import { memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
@@ -11,7 +11,7 @@ import { presenceKey } from '../store/core/keys.ts';
 import { createReplica } from '../store/follow-replica.ts';
 import { createSurvivalWatch } from './survival-watch.ts';
 
-test('tells what holds now, again when a cell goes, and ends with its signal', async () => {
+test('reports the current result, updates it when a cell is lost, and stops on abort', async () => {
   const clock = virtualClock();
   const bbs = memoryBbs({ clock });
   const abort = new AbortController();

@@ -22,9 +22,9 @@ export interface SurvivalWatchOptions {
 }
 
 export interface SurvivalWatch {
-  /** The last answer. Its `revision` says which state it is about. */
+  /** The latest result. Its `revision` identifies the state it was computed from. */
   current(): Survival | undefined;
-  /** It keeps count of the cells anyway, so plans can have them. */
+  /** Shares the cached cell usage with plans. */
   readonly cellsOf: CellsOf;
   readonly done: Promise<void>;
 }
@@ -107,8 +107,8 @@ class Watch {
   }
 
   /**
-   * If a pause ended late or much changed in it, the server is busy and gets a longer one.
-   * Its cells are more important than this answer.
+   * Pauses longer if the server is busy, as shown by a late timer or many changes. Serving cells matters more than this
+   * analysis.
    */
   async #rest(): Promise<void> {
     const { clock, signal } = this.#options;

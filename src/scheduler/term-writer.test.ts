@@ -20,7 +20,7 @@ async function fixture() {
   return { clock, bbs, writer };
 }
 
-test('what was noted of a restore goes once nothing is kept because of it', async () => {
+test('deletes stray records once the retention period after a restore ends', async () => {
   const { clock, bbs, writer } = await fixture();
   const at = clock.now();
   const restored = { v: 1, from: 'backup', at, asOf: 1, revision: 1, keepUntil: at + 10 } as const;
@@ -39,7 +39,7 @@ test('what was noted of a restore goes once nothing is kept because of it', asyn
   expect(await left()).toBe(0);
 });
 
-test('of a mass of lines the first 500 of a kind are written, and how many more there were', async () => {
+test('writes the first 500 events of a type, and a count of the rest', async () => {
   const { clock, bbs, writer } = await fixture();
   const line = (type: ClusterEvent['type'], index: number): ClusterEvent => {
     return { v: 1, type, at: clock.now(), subject: `web/${index}`, message: 'm' };
@@ -56,7 +56,7 @@ test('of a mass of lines the first 500 of a kind are written, and how many more 
   expect(suspects.at(-1)).toMatchObject({ subject: 'brain', message: expect.stringMatching('^700 similar') });
 });
 
-test('a batch has 1,000 records, however many belong to one write', async () => {
+test('limits a batch to 1,000 records, even with several per mutation', async () => {
   const { bbs, writer } = await fixture();
   const commit = vi.spyOn(bbs, 'commit');
   const items = Array.from({ length: 1_200 }, (_, at) => at);

@@ -1,6 +1,4 @@
-/**
- * All writes of one term of leadership. Each write compares the fence. Lines for the event log wait here until `flush`.
- */
+/** Performs all writes of one leadership term, each guarded by the fence. Events are buffered until `flush`. */
 
 import type { Clock } from '../base/clock.ts';
 import { type Rng, randomName } from '../base/core/rng.ts';
@@ -22,26 +20,25 @@ export interface TermWriterOptions {
   readonly clock: Clock;
   readonly rng: Rng;
   readonly fence: Fence;
-  /** Receives what is about to be written, because the change may arrive before the answer of the store. */
+  /** Called before each write, because the watch may deliver the change before the store responds. */
   readonly expect: (mutations: readonly Mutation[]) => void;
-  /** Sees each line before it is written, and may add to it. */
+  /** Can annotate each event before it is written. */
   readonly traced?: (event: ClusterEvent) => ClusterEvent;
   readonly signal: AbortSignal;
 }
 
 const batchMax = defaults.txnMaxItems;
-/** The store must have work while this server is busy with something else. */
+/** Keeps the store busy while this server does other work. */
 const batchesAtOnce = 6;
 /**
- * How many lines of one kind one `flush` may write. Otherwise the loss of many cells would push everything else out of
- * the event log.
+ * Maximum events of one type per `flush`. Otherwise losing many cells would evict everything else from the event log.
  */
 const ownLinesMax = 500;
 
 export class TermWriter {
   readonly #options: TermWriterOptions;
   readonly #lines: Put[] = [];
-  /** How many lines of each kind came since the last flush. */
+  /** Event counts by type since the last flush. */
   readonly #noted = new Map<EventType, number>();
   #lineCount = 0;
   /** The size and the oldest event of the event log when it was last searched for repeated events. */
@@ -54,16 +51,16 @@ export class TermWriter {
   }
 
   /**
-   * The highest revision that this term has written. The brain waits until the server's copy has it, or it would decide
-   * the same again.
+   * The highest revision that this term has written. The brain waits for the replica to reach it, to avoid repeating
+   * decisions.
    */
   get revision(): number {
     return this.#revision;
   }
 
   /**
-   * After a write without an answer: takes the newest revision of the store, which has that write if it succeeded.
-   * Throws `Unavailable`.
+   * After a write with an unknown outcome, adopts the store's latest revision, which includes the write if it
+   * succeeded. Throws `Unavailable`.
    */
   async learnRevision(): Promise<void> {
     const { bbs, fence, signal } = this.#options;
@@ -98,7 +95,7 @@ export class TermWriter {
     return committed;
   }
 
-  /** Keeps lines for the event log until `flush`. If there are too many of one kind, it only counts the rest. */
+  /** Buffers events until `flush`. Events beyond the per-type limit are only counted. */
   note(events: readonly ClusterEvent[]): void {
     for (const event of events) {
       const count = this.#noted.get(event.type) ?? 0;
@@ -107,17 +104,17 @@ export class TermWriter {
     }
   }
 
-  /** How many more lines of a kind the next flush will write. The caller need not make more. */
+  /** How many more events of this type the next flush will write, so that callers can skip building the rest. */
   roomFor(type: EventType): number {
     return Math.max(0, ownLinesMax - (this.#noted.get(type) ?? 0));
   }
 
-  /** Counts lines that were not made because there was no room for them. */
+  /** Counts events that the caller skipped because of the limit. */
   noteMore(type: EventType, count: number): void {
     if (count > 0) this.#noted.set(type, (this.#noted.get(type) ?? 0) + count);
   }
 
-  /** Writes the waiting lines. Writing a line twice changes nothing, because its key stays the same. */
+  /** Writes the buffered events. Safe to retry, because their keys do not change. */
   async flush(): Promise<void> {
     const at = this.#options.clock.now();
     for (const [type, count] of this.#noted) {
@@ -135,13 +132,13 @@ export class TermWriter {
 
   #line(event: ClusterEvent): void {
     this.#lineCount += 1;
-    // The count keeps lines of the same moment in order.
+    // The counter keeps events with the same timestamp in order.
     const order = String(this.#lineCount % 1_000_000).padStart(6, '0');
     const key = eventKey(event.at, `${order}${randomName(this.#options.rng, 6)}`);
     this.#lines.push({ key, value: encode('event', event) });
   }
 
-  /** Deletes lines that are older than the newest ones that the event log keeps, and repeated ones before it is full. */
+  /** Deletes events beyond the retention limit, and thins out repeated ones before the log is full. */
   async trimEvents(state: ClusterState): Promise<void> {
     const { size } = state.events;
     const [oldest] = state.events.keys();
@@ -161,7 +158,7 @@ export class TermWriter {
     await this.commit(dropped, (id) => ({ compare: [], puts: [], deletes: [eventPrefix + id] }));
   }
 
-  /** Deletes the notes about unknown containers when nothing is kept because of them any more. */
+  /** Deletes the stray records once their retention period has ended. */
   async trimStrays(state: ClusterState): Promise<void> {
     if (state.strays.size + state.strayEnds.size === 0) return;
     const { bbs, fence, clock, signal } = this.#options;
@@ -184,7 +181,7 @@ export class TermWriter {
   }
 }
 
-/** A batch is limited by its records. While etcd applies batches, it extends no leases. */
+/** Batches are limited by record count, because etcd renews no leases while applying them. */
 function nextBatch<T>(items: readonly T[], from: number, mutationOf: (item: T) => Mutation): Mutation[] {
   const mutations: Mutation[] = [];
   for (let records = 0; records < batchMax && from + mutations.length < items.length; ) {

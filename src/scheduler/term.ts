@@ -1,6 +1,6 @@
 /**
- * One term of leadership: what the leader remembers between passes, and the steps of a pass. What it remembers only
- * saves work. When in doubt it forgets everything and reads the state again.
+ * One leadership term: the steps of a pass, and the state cached between passes. The cache is only an optimization, and
+ * is rebuilt when in doubt.
  */
 
 import type { Clock } from '../base/clock.ts';
@@ -57,16 +57,14 @@ export interface TermOptions {
   readonly signal: AbortSignal;
 }
 
-/**
- * One decision can make another one necessary. What is left after so many rounds waits for the next pass, 50 ms later.
- */
+/** One decision can trigger another. Anything left after this many rounds waits for the next pass, 50 ms later. */
 const roundsMax = 4;
-/** How many decisions are written before the server's copy must have them. */
+/** Maximum decisions written before waiting for the replica to catch up. */
 const portionMax = 20_000;
 const cellsPollMs = 100;
-/** A brain that has looked at more changes than this since the last sweep is busy. */
+/** The brain is considered busy if it has checked more changes than this since the last sweep. */
 const busyLooks = 5_000;
-/** How many sweeps in a row may look only at changes. */
+/** Maximum consecutive sweeps that only check changes. */
 const shortSweepsMax = 3;
 
 interface Look {
@@ -94,7 +92,7 @@ export class Term {
   #scope = fullScope();
   /** LRPs whose addresses this pass looks at. */
   #reached = emptyScope();
-  /** LRPs without an address, because none was left. The event log tells of each once. */
+  /** LRPs that got no address because none was left. Each is logged once. */
   #short: ReadonlySet<ProcessGuid> = new Set();
   #freshDomains = new Set<string>();
   /** The last pass did not finish. */
@@ -139,7 +137,7 @@ export class Term {
     });
   }
 
-  /** When the brain must look again, even if nothing changes. */
+  /** When the next pass is due, even if nothing changes. */
   get nextDue(): number | undefined {
     return this.#agenda.next;
   }
@@ -152,12 +150,12 @@ export class Term {
     return this.#conflictCount;
   }
 
-  /** How much the last pass looked at. */
+  /** The scope of the last pass. */
   get looked(): Look {
     return this.#looked;
   }
 
-  /** Takes in a change of the state. True: it may need a decision. */
+  /** Applies a state change. Returns true if it may need a decision. */
   hear(touched: Touched, state: ClusterState): boolean {
     markTouched(this.#scope, touched, state);
     this.placer.hear(touched, state);
@@ -168,8 +166,8 @@ export class Term {
 
   /** Throws `Fenced` when another server leads, and `Unavailable` when the store does not answer. */
   async pass(sweep: boolean): Promise<void> {
-    // A failed pass may have written more than it knows. Without those writes in the server's copy, the brain would
-    // place the same work twice.
+    // A failed pass may have committed writes without knowing it. The replica must have them, or the brain would place
+    // the same workload twice.
     if (this.#isUnsure) await this.#writer.learnRevision();
     this.#scope.all ||= this.#isUnsure;
     this.#isUnsure = true;
@@ -204,8 +202,8 @@ export class Term {
   }
 
   /**
-   * A sweep looks at everything, in case a change was missed. With 250,000 instances that takes a second, which would
-   * delay the replacements after a large loss. So a busy brain does it only in every fourth sweep.
+   * A sweep checks everything in case a change was missed. With 250,000 instances that takes a second and would delay
+   * replacements after a large loss, so a busy brain only does it every fourth sweep.
    */
   #widenForSweep(): void {
     const isShort = this.#lookedSinceSweep > busyLooks && this.#shortSweeps < shortSweepsMax;
@@ -214,7 +212,7 @@ export class Term {
     this.#lookedSinceSweep = 0;
   }
 
-  /** Only if an operator switched it on, and only while nothing needs a place. */
+  /** Starts an automatic rebalance if it is enabled and nothing is waiting to be placed. */
   async #rebalanceCells(state: ClusterState): Promise<void> {
     const { clock, signal } = this.#options;
     const now = clock.now();
@@ -274,10 +272,7 @@ export class Term {
     await this.#writer.flush();
   }
 
-  /**
-   * The roster is stored before anything is decided from it. Cells that no longer wait, or begin to wait, are looked at
-   * again.
-   */
+  /** Stores the roster before any decision uses it, and rechecks cells whose replacements were paused or resumed. */
   async #keepRoster(state: ClusterState): Promise<void> {
     const { clock } = this.#options;
     const before = state.roster;
@@ -296,7 +291,7 @@ export class Term {
     const pausedNow = pausedCells(after);
     for (const cellId of paused) if (!pausedNow.has(cellId)) markCell(this.#scope, cellId, state);
     if ([...pausedNow].some((cellId) => !paused.has(cellId))) {
-      // Replacements that were made before the storm was noticed are already on the list.
+      // Drop replacements that were queued before the storm was detected.
       this.placer.forget();
       this.#scope.all = true;
     }
@@ -351,7 +346,7 @@ export class Term {
       const decisions = await this.placer.takeReplaces(state, all);
       for (const item of due) this.#agenda.add(item);
       const context = { now, unique: () => randomName(rng) };
-      // In portions, so that the server's copy keeps up and other work gets its turn.
+      // Write in batches, so that the replica keeps up and other work can run.
       for (let from = 0; from < decisions.length; from += portionMax) {
         const portion = decisions.slice(from, from + portionMax);
         const committed = await this.#writer.commit(portion, (decision) =>
@@ -363,7 +358,7 @@ export class Term {
     }
   }
 
-  /** Counts decisions, and tells the event log and the observers of them. */
+  /** Counts decisions, logs their events and notifies the observers. */
   readonly #decided = (tried: readonly Decision[], written: readonly Decision[]): void => {
     if (tried.length === 0) return;
     const { clock, log, observers } = this.#options;

@@ -7,7 +7,7 @@ import type { Socket } from '../../base/socket.ts';
 import type { InputCursor } from '../core/input-offsets.ts';
 import type { TerminalSize } from '../runtime.ts';
 
-/** With more waiting output than this, the program has to wait. */
+/** The amount of queued output above which the program is throttled. */
 const highWaterBytes = 256 * 1024;
 
 export interface ConsoleClientOptions {
@@ -15,7 +15,7 @@ export interface ConsoleClientOptions {
   readonly isWatching: boolean;
   /** The name for the event log. */
   readonly by: string;
-  /** Undefined: the client did not say. */
+  /** Undefined if the client did not report a size. */
   readonly size: TerminalSize | undefined;
 }
 
@@ -24,11 +24,11 @@ export class ConsoleClient {
   readonly isWatching: boolean;
   readonly by: string;
   size: TerminalSize | undefined;
-  /** The client has skipped output. It gets the current screen when it has received what waits. */
+  /** The client has skipped output, and gets a fresh screen once its queue drains. */
   isBehind = false;
-  /** A client that only watches is told once that it cannot type. */
+  /** Whether a read-only client has been notified that it cannot type. */
   isToldToWatch = false;
-  /** Undefined: this client does not resend input, and expects no acknowledgements. */
+  /** Undefined if this client does not resend input or expect acknowledgements. */
   cursor: InputCursor | undefined;
   #isAckPending = false;
   readonly #queue: Uint8Array[] = [];
@@ -77,7 +77,7 @@ export class ConsoleClient {
     void this.drained().then(() => this.socket.close(1008, message));
   }
 
-  /** So much output waits that the program should pause. */
+  /** Whether enough output is queued that the program should be throttled. */
   get isSlow(): boolean {
     return this.#queuedBytes > highWaterBytes;
   }
@@ -94,7 +94,7 @@ export class ConsoleClient {
     this.#queuedBytes += frame.length;
     if (this.#isSending) return;
     this.#isSending = true;
-    // A socket that takes no more data has ended, so the client is gone.
+    // A failed send means that the client has disconnected.
     this.#sendAll().catch(() => this.#end());
   }
 

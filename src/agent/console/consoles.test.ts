@@ -34,7 +34,7 @@ async function fixture(options: CellWorldOptions = {}): Promise<Fixture> {
     world,
     instanceGuid,
     async open(request = {}) {
-      // The cell's end is served by the agent: this end is only joined to it.
+      // The agent serves the cell's side, so this only relays frames to it.
       const console = openConsole(
         {
           async serve(socket, whole) {
@@ -74,7 +74,7 @@ async function settle({ world }: Fixture): Promise<void> {
   for (let i = 0; i < 10; i++) await world.clock.settle();
 }
 
-test('a console opens with its name, says who began it, and ends with the program’s status', async () => {
+test("a console reports its ID, records who opened it and ends with the program's exit status", async () => {
   const all = await fixture();
   const console = await all.open({ by: 'uid 7', size: { columns: 90, rows: 30 } });
   expect(console.controls).toEqual([
@@ -118,7 +118,7 @@ test('a console opens with its name, says who began it, and ends with the progra
   ]);
 });
 
-test('a client that goes leaves it running; who comes sees its screen, and more', async () => {
+test('keeps running after a client detaches, and shows its screen on reattach', async () => {
   const all = await fixture();
   const first = await all.open();
   first.leave();
@@ -144,7 +144,7 @@ test('a client that goes leaves it running; who comes sees its screen, and more'
   });
 });
 
-test('who joins in the middle of a sequence gets its beginning after the screen', async () => {
+test('a client that attaches during an escape sequence gets its start after the screen', async () => {
   const all = await fixture();
   const first = await all.open();
   all.process().say('text\u001b[3');
@@ -155,7 +155,7 @@ test('who joins in the middle of a sequence gets its beginning after the screen'
   expect(second.output()).toBe('<80x24>text\u001b[3\u001b[31mred');
 });
 
-test('the client that typed last decides the size, and others are told', async () => {
+test('uses the size of the client that typed last, and notifies the others', async () => {
   const all = await fixture();
   const one = await all.open({ size: { columns: 80, rows: 24 } });
   const two = await all.open({ session: one.session, size: { columns: 60, rows: 20 } });
@@ -172,7 +172,7 @@ test('the client that typed last decides the size, and others are told', async (
   expect(all.process().sizes.at(-1)).toEqual({ columns: 60, rows: 20 });
 });
 
-test('what is typed after a resize reaches the program after the new size', async () => {
+test('delivers input after a preceding resize has been applied', async () => {
   const all = await fixture();
   const one = await all.open();
   const sized = Promise.withResolvers<void>();
@@ -186,7 +186,7 @@ test('what is typed after a resize reaches the program after the new size', asyn
   expect(all.process().input).toEqual(['stty size\r']);
 });
 
-test('each question of the program is answered once', async () => {
+test('answers each terminal query only once', async () => {
   const all = await fixture();
   const one = await all.open();
   const two = await all.open({ session: one.session });
@@ -204,7 +204,7 @@ test('each question of the program is answered once', async () => {
   expect(all.process().input.at(-1)).toBe('\u001b[?1;2c');
 });
 
-test('who watches types nothing, sets no size and closes nothing', async () => {
+test('a read-only client cannot type, resize or close', async () => {
   const all = await fixture();
   const one = await all.open();
   const watcher = await all.open({ session: one.session, watch: true, size: { columns: 10, rows: 3 } });
@@ -219,7 +219,7 @@ test('who watches types nothing, sets no size and closes nothing', async () => {
   expect(all.process()).toMatchObject({ input: [], sizes: [], signals: [] });
 });
 
-test('closing ends it for everybody, and says who did', async () => {
+test('closing ends the console for all clients and reports who closed it', async () => {
   const all = await fixture();
   const one = await all.open();
   const two = await all.open({ session: one.session, by: 'uid 8' });
@@ -232,7 +232,7 @@ test('closing ends it for everybody, and says who did', async () => {
   expect(all.events().at(-1)).toMatchObject({ type: 'console.closed', by: 'uid 8' });
 });
 
-test('a shell that the container does not have is replaced by the next one', async () => {
+test('falls back to the next shell if one is missing', async () => {
   const execs = (args: readonly string[]) =>
     args[0] === 'bash' ? undefined : { code: 127, refusal: 'OCI runtime exec failed: not found' };
   const all = await fixture({ images: { app: { execs } } });
@@ -242,7 +242,7 @@ test('a shell that the container does not have is replaced by the next one', asy
   expect(console.output()).toBe('$ ');
 });
 
-test('a container without a shell is refused with what to do', async () => {
+test('suggests skep exec for a container without a shell', async () => {
   const execs = () => ({ code: 127, refusal: 'OCI runtime exec failed: not found' });
   const all = await fixture({ images: { app: { execs } } });
   const console = await all.open();
@@ -253,7 +253,7 @@ test('a container without a shell is refused with what to do', async () => {
   });
 });
 
-test('more consoles than a cell keeps are refused with the oldest that nobody looks at', async () => {
+test('rejects consoles beyond the limit and names the oldest detached one', async () => {
   const all = await fixture();
   const first = await all.open();
   first.leave();
@@ -265,7 +265,7 @@ test('more consoles than a cell keeps are refused with the oldest that nobody lo
   expect(await all.list()).toHaveLength(consoleSessionsMax);
 });
 
-test('a console that is not there is refused with how to find those that are', async () => {
+test('suggests skep console ls for an unknown session', async () => {
   const all = await fixture();
   const refused = await all.open({ session: 'cell-a.nosuch' });
   expect(refused.controls).toEqual([
@@ -277,7 +277,7 @@ test('a console that is not there is refused with how to find those that are', a
   ]);
 });
 
-test('the agent ends its consoles when it stops, and looks for those of an earlier one when it starts', async () => {
+test('closes consoles on agent shutdown, and cleans up leftovers on startup', async () => {
   const all = await fixture();
   expect(all.world.runtime.calls.filter((call) => call.startsWith('endExecs'))).toEqual([]);
   const console = await all.open();
@@ -289,7 +289,7 @@ test('the agent ends its consoles when it stops, and looks for those of an earli
   await all.world.until(() => all.world.runtime.calls.some((call) => call.startsWith('endExecs')));
 });
 
-test('the next agent looks again while it cannot read a process, and then no more', async () => {
+test('retries the cleanup only while a process cannot be inspected', async () => {
   const { world } = await fixture();
   await world.stopAgent();
   world.runtime.unsureLooks = 2;
@@ -298,7 +298,7 @@ test('the next agent looks again while it cannot read a process, and then no mor
   expect(world.runtime.calls.filter((call) => call.startsWith('endExecs'))).toHaveLength(3);
 });
 
-test('the event of a console waits until a server takes it', async () => {
+test('retries a console event until a server accepts it', async () => {
   const all = await fixture();
   all.world.servers.mode('no-quorum');
   const console = await all.open();

@@ -91,8 +91,8 @@ export class Consoles implements StreamService<ConsoleRequest> {
   }
 
   /**
-   * Ends programs of consoles that an earlier agent left in these containers. Their screens are lost, so nobody could
-   * use them. Each call looks again into every container that was not found clean. Throws the errors of the engine.
+   * Kills console programs that a previous agent left in these containers, since their screens are lost. Each call
+   * rechecks the containers not yet found clean. Throws engine errors.
    */
   async sweep(containers: readonly Container[]): Promise<void> {
     const { runtime, log, signal } = this.#options;
@@ -116,7 +116,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
 
   #find(id: string, { mayEnterHost }: OpenRequest): ConsoleSession {
     const session = this.#sessions.get(id);
-    // This also protects from looks: nobody else should see what root types on a host.
+    // Also applies to watchers, who must not see what root types on a host.
     if (session?.info.host === true && mayEnterHost !== true) throw mayNotEnterHost(this.#options.cellId);
     if (session !== undefined) return session;
     throw new SkepError('ResourceNotFound', `console ${id} does not exist, or has ended`, {
@@ -146,7 +146,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
     return session;
   }
 
-  /** Throws why no console can be opened there. */
+  /** Resolves where to open the console. Throws if that is not possible. */
   #placeOf({ host, mayEnterHost, instanceGuid, args, user }: OpenRequest, signal: AbortSignal): ConsolePlace {
     const { find, cellId, runtime, pauses, clock, hostShell } = this.#options;
     if (host === true) {
@@ -209,7 +209,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
       const frame = typeof data === 'string' ? undefined : unpackFrame(data);
       if (frame?.channel === 'stdin') await session.type(client, frame.payload);
       if (frame?.channel !== 'control') continue;
-      // To close a console takes time. Other messages of the client are read meanwhile.
+      // Not awaited: closing a console takes time, and other client messages must still be read.
       session.control(client, controlOf(frame.payload)).catch((error: unknown) => {
         const known = error instanceof SkepError ? error : new SkepError('InvalidRequest', messageOf(error));
         client.control({ kind: 'notice', code: known.code, message: known.message });

@@ -9,12 +9,14 @@ import type { Links } from '../links/links.ts';
 
 export type ConsoleEvent = CellRequestParams<'consoleEvent'>;
 
-/** How many lines wait while no server answers. Above this the oldest are dropped, and the log says so. */
+/**
+ * The maximum number of events queued while servers are unreachable. Beyond it, the oldest are dropped with a warning.
+ */
 const maxWaiting = 1_000;
 
 export interface ConsoleEvents {
   add(event: ConsoleEvent): void;
-  /** A server can be reached again. */
+  /** Call when a server becomes reachable again. */
   retry(): void;
   readonly done: Promise<void>;
 }
@@ -30,7 +32,7 @@ export function consoleEvents(
       await links.request('consoleEvent', event, { signal });
     } catch (error) {
       if (!(error instanceof SkepError) || error.retryable) throw error;
-      // The server refused it for good, so there is no second try.
+      // The rejection is permanent, so do not retry.
       const { type, session } = event;
       log.warn('console.journal_refused', { type, session, reason: messageOf(error) });
     }

@@ -1,4 +1,4 @@
-/** How a slow client is waited for, left behind and brought up to date. */
+/** Tests flow control for slow console clients. */
 import { expect, test } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { Socket, SocketEnd } from '../../base/socket.ts';
@@ -7,7 +7,7 @@ import { pace } from './flow.ts';
 
 const much = new Uint8Array(300 * 1024);
 
-/** A client whose socket takes nothing until told. */
+/** A client whose socket blocks until `open` is called. */
 function stuck(isWatching: boolean) {
   const gate = Promise.withResolvers<void>();
   const end = Promise.withResolvers<SocketEnd>();
@@ -23,7 +23,7 @@ function stuck(isWatching: boolean) {
   return { client, sent, open: () => gate.resolve(), leave: () => end.resolve({ code: 1000, reason: '' }) };
 }
 
-test('a program is held back for a second, then its client misses output and is painted', async () => {
+test('throttles the program for a second, then skips output and repaints the slow client', async () => {
   const clock = virtualClock();
   const { client, sent, open } = stuck(false);
   client.output(much);
@@ -47,7 +47,7 @@ test('a program is held back for a second, then its client misses output and is 
   expect(sent).toEqual([much.length + 1, 10, 5]);
 });
 
-test('one who takes what waits in time misses nothing', async () => {
+test('a client that catches up in time misses no output', async () => {
   const clock = virtualClock();
   const { client, sent, open } = stuck(false);
   client.output(much);
@@ -59,7 +59,7 @@ test('one who takes what waits in time misses nothing', async () => {
   expect(clock.pendingTimers).toBe(0);
 });
 
-test('a watcher holds nothing back', async () => {
+test('a read-only client never throttles the program', async () => {
   const clock = virtualClock();
   const { client } = stuck(true);
   client.output(much);
@@ -67,7 +67,7 @@ test('a watcher holds nothing back', async () => {
   expect(client.isBehind).toBe(true);
 });
 
-test('one who goes is waited for no longer', async () => {
+test('stops waiting for a client that disconnects', async () => {
   const clock = virtualClock();
   const { client, leave } = stuck(false);
   client.output(much);

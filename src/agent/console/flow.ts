@@ -6,8 +6,8 @@ import type { ConsoleClient } from './client.ts';
 const patienceMs = 1_000;
 
 /**
- * Waits up to one second for slow clients. Clients that are still slow skip output from then on. Clients that only
- * watch skip output at once. `catchUp` is called when such a client has received what waits.
+ * Waits up to one second for slow clients, then makes them skip output. Read-only clients skip immediately. Calls
+ * `catchUp` once such a client's queue has drained.
  */
 export async function pace(
   clients: readonly ConsoleClient[],
@@ -63,7 +63,7 @@ export class ConsoleInput {
   async #writeAll(): Promise<void> {
     this.#isWriting = true;
     for (let data = this.#queue.shift(); data !== undefined; data = this.#queue.shift()) {
-      // A program that has ended takes no data. The end of its output tells everybody.
+      // Writes fail once the program has exited, which is reported when its output ends.
       await this.#write(data).catch(() => undefined);
       this.#waitingBytes -= data.length;
       for (const resolve of this.#room.splice(0)) resolve();

@@ -1,4 +1,4 @@
-/** Shells on a cell's host, with a fake for the shell: whether there is one is the cell's own decision. */
+/** Tests host shells with a fake shell. Each cell's own settings decide whether they are allowed. */
 import { expect, onTestFinished, test } from 'vitest';
 import { type CellWorld, cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import { type FakeProcess, fakeProcess } from '../../../test/kit/cells/fake-process.ts';
@@ -23,7 +23,7 @@ const asked = {
 interface Fixture {
   readonly world: CellWorld;
   readonly shells: (HostShellOptions & { readonly process: FakeProcess })[];
-  /** Control frames so far, of a stream that the cell was asked for. */
+  /** Opens a stream on the cell and collects its control frames. */
   open(request?: Partial<OpenRequest>): Promise<{ readonly controls: Control[]; readonly socket: Socket }>;
   settle(): Promise<void>;
   events(): unknown[];
@@ -76,7 +76,7 @@ async function fixture(isAllowed = true): Promise<Fixture> {
   };
 }
 
-test('without the setting it is refused, whoever asks, with what to set; the presence does not offer it', async () => {
+test('when disabled, rejects host shells with a hint and does not advertise them', async () => {
   const { open, world } = await fixture(false);
   const { controls } = await open();
   expect(controls).toEqual([
@@ -90,7 +90,7 @@ test('without the setting it is refused, whoever asks, with what to set; the pre
   expect(world.servers.presence?.hostShell).toBeUndefined();
 });
 
-test('with it the presence says so, the shell has its size at once, and the journal who began and ended it', async () => {
+test('when enabled, advertises host shells, applies the initial size and logs open and close events', async () => {
   const { open, shells, settle, events, world } = await fixture();
   expect(world.servers.presence?.hostShell).toBe(true);
   const { controls } = await open({ size: { columns: 91, rows: 31 } });
@@ -129,7 +129,7 @@ test.each(['begun', 'joined', 'watched'])('a caller without the rights is refuse
   expect(shells).toHaveLength(how === 'begun' ? 0 : 1);
 });
 
-test('it ends when the agent stops: hung up first, killed after', async () => {
+test('sends SIGHUP and then SIGKILL when the agent stops', async () => {
   const { open, shells, world } = await fixture();
   await open();
   const [shell] = shells;

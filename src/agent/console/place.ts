@@ -17,11 +17,11 @@ export interface ConsolePlace {
   /** '' on the host. */
   readonly instanceGuid: string;
   readonly isHost: boolean;
-  /** The command. Empty: a login shell. */
+  /** The command, or empty for a login shell. */
   readonly args: readonly string[];
-  /** Throws why the program cannot be started. */
+  /** Throws if the program cannot be started. */
   start(options: StartOptions): Promise<Program>;
-  /** Undefined: the program ended by itself. */
+  /** Returns undefined if the program exited on its own. */
   whyEnded(code: number | undefined): Promise<string | undefined>;
   /** Turns an error of the program into one that helps the user. */
   explain(error: SkepError): SkepError;
@@ -29,7 +29,7 @@ export interface ConsolePlace {
 
 export interface StartOptions {
   readonly session: string;
-  /** Asked when the program starts. */
+  /** Called when the program starts. */
   size(): TerminalSize;
   /** Aborting kills the program. */
   readonly signal: AbortSignal;
@@ -63,7 +63,7 @@ export function containerPlace({
     start: (options) => startProgram({ exec, containerId, tries: consoleTries(args), user, ...options }),
     whyEnded: (code) => whyItEnded({ runtime, clock, containerId, code }),
     explain(error) {
-      // Only a missing shell is explained here, because there the user can do something.
+      // Explain only a missing shell, which the user can work around.
       if (error.code !== 'NotRunning' || args.length > 0) return error;
       return new SkepError('NotRunning', `the container of ${target} has no shell (bash, ash or sh)`, {
         hint: `specify a command that exists in the image: skep exec ${target} -- COMMAND`,

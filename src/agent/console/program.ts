@@ -5,10 +5,7 @@ import type { Log } from '../../base/log.ts';
 import type { EnvVar } from '../../model/workload.ts';
 import type { ProcessStream, Runtime, TerminalSize } from '../runtime.ts';
 
-/**
- * Every process of a console has this variable with the console's name. So the next agent can find processes that were
- * left.
- */
+/** Set to the session ID in every console process, so that the next agent can find leftover processes. */
 export const consoleVariable = 'SKEP_CONSOLE';
 
 const cannotRun = 126;
@@ -21,14 +18,14 @@ interface ProgramOptions {
   readonly tries: readonly (readonly string[])[];
   readonly user: string | undefined;
   readonly session: string;
-  /** Asked for each try. */
+  /** Called for each attempt. */
   size(): TerminalSize;
   /** Aborting kills the program. */
   readonly signal: AbortSignal;
 }
 
 export interface Program {
-  /** The process of the last try. */
+  /** The process of the latest attempt. */
   readonly process: ProcessStream;
   /** The output of the program. Throws `NotRunning` when the container has none of the commands. */
   readonly output: AsyncIterable<Uint8Array>;
@@ -123,7 +120,7 @@ interface EndedOptions {
   readonly code: number | undefined;
 }
 
-/** Why the program ended. Undefined: its container still runs, so it ended by itself. */
+/** Returns why the program ended, or undefined if it exited on its own while its container kept running. */
 export async function whyItEnded({
   runtime,
   clock,

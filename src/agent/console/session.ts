@@ -1,6 +1,6 @@
 /**
- * One console: a program on a terminal, an emulator that remembers the screen, and the clients. It survives for some
- * minutes without a client. The program never waits because nobody looks.
+ * A console session: a program on a terminal, an emulator that tracks the screen, and the clients. It survives for a
+ * few minutes without clients, and the program keeps running in the meantime.
  */
 
 import { type ConsoleInfo, consoleGraceMs } from '../../api/cells/console-shapes.ts';
@@ -22,7 +22,9 @@ import { endProgram } from './program.ts';
 const scrollbackLines = 2_000;
 /** A larger terminal would only cost memory. */
 const maxSize: TerminalSize = { columns: 500, rows: 200 };
-/** If handling output takes longer than this, the agent rests for as long. Shorter work is normal typing. */
+/**
+ * If processing output takes at least this long, the session sleeps for the same time. Normal typing stays below it.
+ */
 const restFromMs = 10;
 const restMaxMs = 500;
 const defaultSize: TerminalSize = { columns: 80, rows: 24 };
@@ -31,7 +33,7 @@ export interface ConsoleSessionOptions {
   readonly id: string;
   readonly place: ConsolePlace;
   readonly size: TerminalSize | undefined;
-  /** Who began it. */
+  /** Who opened the session. */
   readonly by: string;
   readonly createEmulator: CreateEmulator;
   readonly clock: Clock;
@@ -41,7 +43,7 @@ export interface ConsoleSessionOptions {
 /** How a console ended. */
 export interface ConsoleEnd {
   readonly code: number | undefined;
-  /** Undefined: the program ended by itself. */
+  /** Undefined if the program exited on its own. */
   readonly reason: string | undefined;
   /** Who closed it, if a client did. */
   readonly by: string | undefined;
@@ -60,14 +62,14 @@ export class ConsoleSession {
   readonly #emulator: Emulator;
   #program: Program | undefined;
   #size: TerminalSize;
-  /** The client that typed last. Its terminal decides the size and answers questions of the program. */
+  /** The client that typed last. Its terminal sets the size and answers the program's terminal queries. */
   #lead: ConsoleClient | undefined;
   #detachedAt: number | undefined;
   #grace: Timer | undefined;
   #hasEnded = false;
   /** Work on the emulator and the clients runs in order. So a new client misses no output and sees none twice. */
   #turn: Promise<unknown> = Promise.resolve();
-  /** The last change of the size. The engine gets it on another connection, so input must not overtake it. */
+  /** The latest resize. It reaches the engine over a separate connection, so input waits for it. */
   #sized: Promise<void> = Promise.resolve();
   #closing: { readonly reason: string; readonly by: string | undefined } | undefined;
   #closed: Promise<void> | undefined;
@@ -81,7 +83,7 @@ export class ConsoleSession {
     this.#input = new ConsoleInput(async (data) => this.#program?.process.write(data));
   }
 
-  /** Throws why the program cannot be started. */
+  /** Throws if the program cannot be started. */
   static async start(options: ConsoleSessionOptions): Promise<ConsoleSession> {
     const size = clamp(options.size ?? defaultSize);
     const onAnswer = (answer: string): void => session.#answer(answer);
@@ -104,7 +106,7 @@ export class ConsoleSession {
     void this.#run(this.#program);
   }
 
-  /** The emulator answers the program's questions only when no client can. */
+  /** The emulator answers terminal queries only when no client can. */
   #answer(answer: string): void {
     if (this.#writers().length === 0) void this.#input.push(new TextEncoder().encode(answer));
   }
@@ -154,7 +156,7 @@ export class ConsoleSession {
     });
   }
 
-  /** Removes a client. After the last one, the console waits some minutes for somebody to come back. */
+  /** Removes a client. After the last one, the console waits a few minutes for a client to reattach. */
   leave(client: ConsoleClient): void {
     if (!this.#clients.delete(client)) return;
     if (this.#lead === client) {
@@ -180,7 +182,7 @@ export class ConsoleSession {
     if (data.length === 0) return;
 
     if (this.#lead !== client) {
-      // Every terminal answers a question of the program, but the program asked only once.
+      // Every attached terminal answers a query, but the program expects only one reply.
       if (isTerminalReport(data)) return;
       this.#lead = client;
       this.#sizeBy(client);
@@ -248,7 +250,7 @@ export class ConsoleSession {
     this.#ended.resolve(end);
   }
 
-  /** A program that writes without end gets at most half of the agent's time. */
+  /** Limits a program with endless output to about half of the agent's time. */
   async #rest(workedMs: number): Promise<void> {
     const { clock } = this.#options;
     if (workedMs >= restFromMs) await clock.sleep(Math.min(workedMs, restMaxMs), this.#life.signal);

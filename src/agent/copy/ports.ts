@@ -1,24 +1,24 @@
-/** The files of a container, through the archives of the engine. They need nothing in the image. */
+/** Accesses a container's files through the engine's archive API, which needs no tools in the image. */
 
 export interface PathStat {
-  /** `file` is everything that is no directory. */
+  /** `file` is anything that is not a directory. */
   readonly kind: 'directory' | 'file';
   readonly size: number;
   readonly modifiedAt: string;
-  /** Only for a symbolic link: the absolute path to which it leads in the end. */
+  /** For a symlink, the absolute path of its final target. */
   readonly linkTarget?: string | undefined;
 }
 
 export interface ContainerFiles {
-  /** Undefined: it does not exist. */
+  /** Returns undefined if the path does not exist. */
   stat(path: string, signal: AbortSignal): Promise<PathStat | undefined>;
-  /** The paths of the mounts. The engine sees the empty directory below a tmpfs, and not its files. */
+  /** The mount paths. For a tmpfs, the engine sees the empty directory underneath instead of its files. */
   mounts(signal: AbortSignal): Promise<{ readonly tmpfs: string[]; readonly others: string[] }>;
   /** A tar whose first entry is the path. The reader may free its chunks. */
   read(path: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
   /**
-   * Unpacks a tar with its owners. It replaces no directory by a file, and no file by a directory.
-   * @param tar each chunk lasts only until the next
+   * Extracts a tar archive, preserving owners. Never replaces a directory with a file or vice versa.
+   * @param tar each chunk is valid only until the next
    */
   write(directory: string, tar: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** The cell's part of a copy, between a socket in memory and an engine of the test. */
+/** Tests the cell's side of a copy, with an in-memory socket and a fake engine. */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -68,14 +68,14 @@ function copy(
   return { engine, pair, served, received, clock, free };
 }
 
-test('a client that keeps up needs no disk of the cell', async () => {
+test('does not spool to disk for a fast client', async () => {
   const { received, clock, free } = copy({ kind: 'copyOut' });
   expect(await received()).toMatchObject({ isWhole: true });
   await clock.advance(5_000);
   expect(free).not.toHaveBeenCalled();
 });
 
-test('a slow client gets everything from a cell without room', async () => {
+test('a slow client gets all data from a cell with a full disk', async () => {
   const { pair, received, clock, free } = copy({ kind: 'copyOut' }, { freeBytes: 0 });
   await expect.poll(() => pair.right.pendingBytes).toBeGreaterThan(1_000);
   await clock.advance(1_000);
@@ -83,7 +83,7 @@ test('a slow client gets everything from a cell without room', async () => {
   expect(await received()).toMatchObject({ isWhole: true });
 });
 
-test('the engine is done with a container before a slow client reads', async () => {
+test('finishes reading from the container before a slow client has caught up', async () => {
   const { engine, pair, received, clock } = copy({ kind: 'copyOut' });
   await expect.poll(() => pair.right.pendingBytes).toBeGreaterThan(1_000);
   await clock.advance(1_000);
@@ -97,7 +97,7 @@ test('the engine is done with a container before a slow client reads', async () 
   });
 });
 
-test('files come out of a cell whose disk is full', async () => {
+test('copies files out of a cell with a full disk', async () => {
   expect(await copy({ kind: 'copyOut' }, { freeBytes: 0 }).received()).toMatchObject({ isWhole: true });
 });
 
@@ -110,12 +110,12 @@ test('the client learns that a file grew while the engine read it', async () => 
   });
 });
 
-test('a container gets nothing of a copy whose connection breaks', async () => {
+test('writes nothing to the container if the connection breaks', async () => {
   const { engine, pair, served } = copy({});
   for (const piece of pieces) await sendInput(pair.left, piece);
   pair.cut();
   await expect(served).rejects.toThrow('the connection to the client was lost');
-  // The empty archive tries whether the directory can be written.
+  // The empty archive checks that the directory is writable.
   expect(engine.written).toEqual([Buffer.alloc(1_024)]);
 });
 
@@ -131,13 +131,13 @@ test.each([
 });
 
 test.each(['/run/a', '/var/run', '/var/run/a', '/var/cache/a', '/dev/shm/a'])(
-  'a copy to %s is refused, because nobody in the container would see it',
+  'rejects a copy to %s, which is on an in-memory file system',
   async (path) => {
     await expect(copy({ path }).served).rejects.toThrow('is an in-memory file system');
   },
 );
 
-test('a volume inside a tmpfs is no tmpfs', async () => {
+test('copies from a volume mounted inside a tmpfs', async () => {
   expect(await copy({ kind: 'copyOut', path: '/var/run/data' }).received()).toMatchObject({ isWhole: true });
 });
 
@@ -147,12 +147,12 @@ test('when the root is in memory, only volumes can be copied', async () => {
   expect(await out('/run/data').received()).toMatchObject({ isWhole: true });
 });
 
-test('a mounted file can be read, and not replaced', async () => {
+test('a mounted file can be read but not replaced', async () => {
   await expect(copy({ path: '/site.conf' }).served).rejects.toThrow('/site.conf is a mounted file');
   expect(await copy({ kind: 'copyOut', path: '/site.conf' }).received()).toMatchObject({ isWhole: true });
 });
 
-test('a missing path is named', async () => {
+test('reports a missing path', async () => {
   await expect(copy({ kind: 'copyOut', path: '/a' }).served).rejects.toThrow('/a not found in the container');
   await expect(copy({ path: '/a/b' }).served).rejects.toThrow('directory /a not found in the container');
 });
@@ -160,7 +160,7 @@ test('a missing path is named', async () => {
 test.each([
   ['ResourceNotFound', 'the container or the directory /var was removed during the copy', 'copy it again'],
   ['InsufficientResources', 'refused', '/var may contain a partial copy'],
-] as const)('the engine refuses the files with %s', async (code, message, hint) => {
+] as const)('explains an engine write that fails with %s', async (code, message, hint) => {
   const { pair, served } = copy({}, { refusal: new SkepError(code, 'refused') });
   await sendInput(pair.left, Buffer.alloc(1_024));
   await sendControl(pair.left, { kind: 'endInput' });

@@ -26,7 +26,7 @@ export interface Copy {
   readonly clock: Clock;
   readonly spoolDirectory: string;
   readonly free?: FreeBytes;
-  /** With `userns-remap`: who root of a container is on this host. */
+  /** With `userns-remap`, the host IDs of container root. */
   readonly remappedTo?: Owner | undefined;
   /** Aborts when the client or the agent ends. */
   readonly signal: AbortSignal;
@@ -34,10 +34,13 @@ export interface Copy {
   readonly agentSignal: AbortSignal;
 }
 
-/** The kernel fills these in every container. */
+/** Kernel file systems that every container has. */
 const kernelMounts = ['/dev', '/proc', '/sys'];
 const writeChunkBytes = 2 ** 20;
-/** At half the rate of a slow disk, a spool would free the container only a little sooner. */
+/**
+ * A client this fast, at half the speed of a slow disk, needs no spool: it would release the container only slightly
+ * sooner.
+ */
 const [keepUpBytes, keepUpMs] = [50e6, 1_000];
 
 export async function serveCopy(copy: Copy, request: CopyRequest): Promise<void> {
@@ -117,7 +120,7 @@ async function sendArchive(copy: Copy, archive: AsyncGenerator<Uint8Array>): Pro
   let timer = clock.after(keepUpMs, look);
   try {
     for (;;) {
-      // A generator answers in the order of the questions, so the spool begins after this chunk.
+      // A generator serves `next` calls in order, so the spool starts after this chunk.
       const next = await archive.next();
       if (next.done === true) return;
       await socket.send(pack(next.value));
@@ -150,7 +153,7 @@ async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
   const directory = found.kind === 'directory' ? found.path : posix.dirname(found.path);
   if (found.kind === 'missing' && (await files.stat(directory, signal)) === undefined)
     throw new SkepError('ResourceNotFound', `directory ${directory} not found in the container`);
-  // So nobody sends gigabytes to a place that is read-only.
+  // Check first, so that the client does not upload gigabytes to a read-only path.
   await files.write(directory, emptyTar(), signal).catch((error: unknown) => {
     if (!/read-only/i.test(messageOf(error))) throw error;
     throw new SkepError('InvalidStateTransition', `${directory} is read-only in the container`, {
@@ -164,7 +167,7 @@ async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
       const message = `not enough space to buffer the copy in ${copy.spoolDirectory} on the host, so files are written as they arrive`;
       await sendControl(socket, { kind: 'notice', code: copyNotices.direct, message });
     }
-    // What has come whole is written whole, also when the client leaves now.
+    // Finish writing a fully received archive even if the client disconnects.
     const tar = spool.read(writeChunkBytes);
     await files.write(directory, tar, copy.agentSignal).catch((error: unknown) => {
       throw notWritten(error, directory);

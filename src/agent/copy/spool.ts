@@ -1,6 +1,6 @@
 /**
- * Keeps the tar of a copy on the disk of the cell. Docker locks a container while it reads or writes an archive, so it
- * must not wait for a slow client. And a container gets nothing of a copy that breaks on its way.
+ * Buffers a copy's tar archive on the cell's disk. Docker locks a container while it reads or writes an archive, so it
+ * must not wait for a slow client. Buffering also keeps interrupted uploads out of the container.
  */
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, mkdir, open, rm, statfs } from 'node:fs/promises';
@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import { free } from '../../base/buffers.ts';
 
 const batchBytes = 2 ** 20;
-/** The store of a server may be on the same disk. */
+/** Space to leave free, because a server's store may be on the same disk. */
 const reserveBytes = 2 ** 30;
 const lookEveryBytes = 32 * 2 ** 20;
 
-/** How many bytes the directory can take. */
+/** Returns the free space in a directory, in bytes. */
 export type FreeBytes = (directory: string) => Promise<number>;
 
 const freeOnDisk: FreeBytes = async (directory) => {
@@ -21,7 +21,10 @@ const freeOnDisk: FreeBytes = async (directory) => {
 };
 
 export class Spool {
-  /** True: the source has ended. False: the disk has no room for the rest. Rejects with the error of the source. */
+  /**
+   * Resolves to true when the source ends, or to false if the disk cannot hold the rest. Rejects with the source's
+   * error.
+   */
   readonly filled: Promise<boolean>;
   readonly #directory: string;
   readonly #free: FreeBytes;
@@ -29,13 +32,13 @@ export class Spool {
   #file: FileHandle | undefined;
   #written = 0;
   #lookedAt = -Infinity;
-  /** What has come and is not in the file. A small copy never leaves it. */
+  /** Received chunks not yet written to the file. A small copy stays entirely in memory. */
   #batch: Uint8Array[] = [];
   #isFilling = true;
   #isClosed = false;
   #wake = (): void => undefined;
 
-  /** Begins to read the source at once. It frees the chunks that it has stored. */
+  /** Starts reading the source immediately, freeing chunks once they are stored. */
   constructor(directory: string, source: AsyncIterable<Uint8Array>, freeBytes: FreeBytes = freeOnDisk) {
     this.#directory = directory;
     this.#free = freeBytes;
@@ -45,8 +48,8 @@ export class Spool {
   }
 
   /**
-   * All bytes of the source, for one reader, which need not wait for `filled`.
-   * A chunk lasts only until the next.
+   * Yields all of the source's bytes to one reader, which need not wait for `filled`. Each chunk is valid only until
+   * the next.
    */
   async *read(chunkBytes: number): AsyncGenerator<Uint8Array> {
     const buffer = Buffer.allocUnsafe(chunkBytes);
@@ -66,7 +69,7 @@ export class Spool {
     if (!isWhole) yield* { [Symbol.asyncIterator]: () => this.#source };
   }
 
-  /** Frees the disk. The caller ends the source. */
+  /** Releases the disk space. The caller must close the source. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#file?.close();
@@ -102,13 +105,13 @@ export class Spool {
     this.#file ??= await this.#open();
     if (this.#written - this.#lookedAt >= lookEveryBytes) {
       this.#lookedAt = this.#written;
-      // The container may need as much again on the same disk.
+      // The container may need the same amount of space on this disk.
       if ((await this.#free(this.#directory)) < reserveBytes + this.#written) return false;
     }
     return (await this.#file.writev(this.#batch, this.#written)).bytesWritten === bytes;
   }
 
-  /** The file has no name, so a killed agent leaves nothing. */
+  /** Unlinks the file immediately, so that a killed agent leaves nothing behind. */
   async #open(): Promise<FileHandle> {
     await mkdir(this.#directory, { recursive: true, mode: 0o700 });
     const path = join(this.#directory, randomUUID());

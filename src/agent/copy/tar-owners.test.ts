@@ -1,4 +1,4 @@
-/** Archives of the real tar, which reads them again. */
+/** Uses the real tar to create the archives and read them back. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -33,7 +33,7 @@ test.each([
   ['in the header', 300_000, 7],
   ['in the header', 300_000, 2 ** 20],
   ['too large for the header', 3_000_000, 513],
-])('ids %s become those of the container: %d, in chunks of %d', async (_what, root, chunkBytes) => {
+])('maps IDs %s to container IDs: root %d, in chunks of %d', async (_what, root, chunkBytes) => {
   // The content of this file looks like headers, and must not change.
   const inner = packed(root + 1, root + 100_001, 'empty');
   writeFileSync(join(cwd, 'inner'), inner);
@@ -46,7 +46,7 @@ test.each([
   expect(tar(['-xO'], archive).equals(Buffer.concat([Buffer.from('text'.repeat(20_000)), inner]))).toBe(true);
 });
 
-test('other owners stay, and an archive that is cut stays cut', async () => {
+test('leaves unmapped owners and a truncated archive unchanged', async () => {
   const cut = packed(0, 1_000, long).subarray(0, 1_100);
   expect(await shifted(cut, 300_000, 100)).toEqual(cut);
 });

@@ -1,11 +1,11 @@
 /**
- * With `userns-remap`, Docker packs the files of a container with the owners that the host sees. This changes only
- * those numbers, in place. A library that unpacks and packs again would lose names that are no UTF-8.
+ * With `userns-remap`, Docker archives a container's files with their host IDs. This rewrites only those IDs, in place.
+ * Repacking with a library would lose names that are not UTF-8.
  */
 import { type Owner, remappedIds } from '../core/isolation.ts';
 
 const blockBytes = 512;
-/** Places in a header. */
+/** Field offsets in a tar header. */
 const fields = { uid: 108, gid: 116, size: 124, sum: 148, type: 156 };
 /** Far more than the names and attributes of one file need. */
 const paxMaxBytes = 2 ** 20;
@@ -32,7 +32,10 @@ function shiftHeader(header: Buffer, root: Owner): void {
   }
 }
 
-/** These records have the numbers that are too large for the next header. Returns its size, if that is among them. */
+/**
+ * Rewrites the PAX records, which hold values too large for the next header. Returns that entry's size if they include
+ * it.
+ */
 function shiftRecords(records: Buffer, root: Owner): number | undefined {
   let size: number | undefined;
   for (let at = 0, length = 1; length > 0; at += length) {
@@ -49,13 +52,13 @@ function shiftRecords(records: Buffer, root: Owner): number | undefined {
   return size;
 }
 
-/** @param tar in the format PAX, as Docker writes it */
+/** @param tar a PAX archive, as Docker writes it */
 export async function* withContainerOwners(
   tar: AsyncIterable<Uint8Array>,
   root: Owner,
 ): AsyncGenerator<Uint8Array> {
   let rest = Buffer.alloc(0);
-  /** The next header begins here in `rest`, or beyond its end. */
+  /** The offset of the next header in `rest`, which may be past its end. */
   let at = 0;
   let nextSize: number | undefined;
   for await (const chunk of tar) {

@@ -18,7 +18,7 @@ const message = (change: Partial<Assignments>): Assignments => ({
 const fold = (state: Assigned, change: Partial<Assignments>, server = 'a:1'): Assigned =>
   foldAssignments(state, server, message(change));
 
-test('a full message replaces, others add and take away', () => {
+test('a full message replaces the assignments, and deltas add and remove', () => {
   const first = fold(nothingKnown, { full: true, lrps: [lrp('a'), lrp('b')], tasks: [task('t')] });
   expect([...first.lrps.keys()]).toEqual(['a', 'b']);
   const second = fold(first, { revision: 2, lrps: [lrp('c')], gone: ['a', 't'] });
@@ -34,7 +34,7 @@ test('a server with a lower revision changes nothing, even when its message is f
   expect(fold(state, { revision: 9, gone: ['a'] }).lrps.size).toBe(0);
 });
 
-test('a store that was made anew counts from one again, and what the old one says is too late', () => {
+test("accepts lower revisions after a restore, and ignores the old store's messages", () => {
   const old = fold(nothingKnown, { full: true, revision: 90_000, lrps: [lrp('a'), lrp('b')] });
   const anew = fold(old, { full: true, epoch: 5, revision: 3, lrps: [lrp('a')] }, 'b:1');
   expect([...anew.lrps.keys()]).toEqual(['a']);
@@ -42,19 +42,19 @@ test('a store that was made anew counts from one again, and what the old one say
   expect([...fold(anew, { epoch: 5, revision: 4, lrps: [lrp('c')] }, 'b:1').lrps.keys()]).toEqual(['a', 'c']);
 });
 
-test('a difference to what is not known says nothing', () => {
+test('ignores a delta before the first full message', () => {
   expect(fold(nothingKnown, { lrps: [lrp('a')] })).toBe(nothingKnown);
 });
 
-test('a claim that one server never heard of goes, although that server is ahead', () => {
+test('drops a claim that the server with the newest revision never saw', () => {
   const both = fold(fold(nothingKnown, { full: true }), { full: true }, 'b:1');
   const claimed = fold(both, { revision: 5, lrps: [lrp('brief')] });
-  // b skipped the claim and its end, and tells of something later.
+  // Server b missed both the claim and its removal, and reports a later change.
   const ahead = fold(claimed, { revision: 9, lrps: [lrp('other')] }, 'b:1');
   expect([...ahead.lrps.keys()]).toEqual(['other']);
 });
 
-test('what a slow server tells late does not bring back what has gone', () => {
+test('a late message from a slow server does not restore a removed assignment', () => {
   const both = fold(fold(nothingKnown, { full: true }), { full: true }, 'b:1');
   const ended = fold(fold(both, { revision: 5, lrps: [lrp('x')] }), { revision: 7, gone: ['x'] });
   expect(fold(ended, { revision: 5, lrps: [lrp('x')] }, 'b:1').lrps.size).toBe(0);

@@ -1,6 +1,6 @@
 /**
- * What this cell must run, from the messages of all servers. Each server sends everything once and then only changes.
- * The newest revision of the store counts. An older message never replaces a newer one, unless the store was restored.
+ * Merges all servers' messages into what this cell must run. Each server sends a full list, then deltas. The highest
+ * store revision wins, unless the store was restored.
  */
 
 import type { AssignedLrp, Assignments } from '../../api/cells/cell-protocol.ts';
@@ -8,9 +8,9 @@ import type { AssignedVolumes } from '../../api/volumes/volume-protocol.ts';
 import type { Task } from '../../model/task.ts';
 
 interface View {
-  /** When the store was restored last; 0: never. After a restore, its revisions begin again. */
+  /** The time of the last store restore, which resets revisions, or 0 if there was none. */
   readonly restoredAt: number;
-  /** -1 until the first complete message. Then nothing is known, so nothing may be stopped. */
+  /** -1 until the first full message. Until then, nothing may be stopped. */
   readonly revision: number;
   /** By instance guid. */
   readonly lrps: ReadonlyMap<string, AssignedLrp>;
@@ -20,7 +20,7 @@ interface View {
 }
 
 export interface Assigned extends View {
-  /** What each server has told, by its address. */
+  /** Each server's view, by address. */
   readonly views: ReadonlyMap<string, View>;
 }
 

@@ -2,7 +2,7 @@
 import type { Resources } from '../../model/resources.ts';
 
 export interface CapacitySettings {
-  /** Set by the operator instead of the host's own metrics. No reserve is subtracted from them. */
+  /** Operator overrides for the detected capacity. No reserve is subtracted from them. */
   readonly memoryMb?: number | undefined;
   readonly diskMb?: number | undefined;
   readonly containers?: number | undefined;

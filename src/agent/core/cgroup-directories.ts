@@ -1,7 +1,7 @@
-/** Finds the directories of a container's control groups on this host, for both versions. */
+/** Finds a container's cgroup directories on this host, for cgroup v1 and v2. */
 import { parseMounts } from './mount-table.ts';
 
-/** A mounted file system of control groups. `root`: which part of the hierarchy it shows. */
+/** A mounted cgroup file system. `root` is the part of the hierarchy that it exposes. */
 export interface CgroupMount {
   readonly point: string;
   readonly root: string;
@@ -13,7 +13,7 @@ export interface CgroupMounts {
   readonly v2: CgroupMount | undefined;
 }
 
-/** The directory for each controller. In version 2 they are all the same. Undefined: this host does not have it. */
+/** The directory of each controller, or undefined if the host lacks it. With cgroup v2, they are all the same. */
 export interface CgroupDirectories {
   readonly version: 1 | 2;
   readonly cpu: string | undefined;
@@ -46,7 +46,7 @@ export function parseCgroupPaths(text: string): ReadonlyMap<string, string> {
   return paths;
 }
 
-/** Undefined when this host does not show the groups of the process. A host with both versions counts as version 1. */
+/** Returns undefined if the process's cgroups are not visible. A hybrid host is treated as cgroup v1. */
 export function cgroupDirectories(
   mounts: CgroupMounts,
   paths: ReadonlyMap<string, string>,

@@ -3,9 +3,9 @@
  * them in cgroup-v1/ and cgroup-v2.rst.
  */
 
-/** Above this there is no limit: version 1 then shows the largest possible number. */
+/** Values this high mean no limit, which cgroup v1 reports as the largest possible number. */
 const noLimitBytes = 2 ** 60;
-/** Major numbers of devices that lie on other disks. Their bytes would be counted twice. */
+/** Major numbers of devices layered on other disks, whose I/O would be counted twice. */
 export type StackedMajors = ReadonlySet<string>;
 
 /** Reads them from /proc/devices, because the kernel gives device-mapper any free number. */

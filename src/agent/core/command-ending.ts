@@ -1,14 +1,13 @@
 /**
- * How the processes of a command inside a container end, without harm to the container's own program.
- *
- * A parent that ends first leaves its children to process 1, also the dead ones that it has not collected. PostgreSQL
- * takes such a child for a crash of its own. But a shell that collects its child starts its next command.
+ * Terminates a command's processes inside a container without harming its main program. A parent that exits first
+ * leaves its children to PID 1, including unreaped ones, and PostgreSQL treats those as its own crashes. But a shell
+ * that reaps its child goes on to run its next command.
  */
 
 export interface CommandProcess {
   readonly pid: number;
   readonly parent: number;
-  /** As in proc(5): `Z` has ended, and `T` is stopped. */
+  /** As in proc(5): `Z` is a zombie, and `T` is stopped. */
   readonly state: string;
 }
 
@@ -34,14 +33,14 @@ const almquistShells: readonly string[] = ['sh', 'dash', 'ash', 'busybox'];
 const shells: readonly string[] = [...almquistShells, 'bash'];
 const inits = /^(docker-init|podman-init|catatonit|tini(-static)?|dumb-init|s6-svscan|runsvdir|systemd)$/;
 
-/** Whether process 1 is known not to mind when a child that it has adopted is killed. */
+/** Whether PID 1 is known to tolerate an adopted child being killed. */
 export const toleratesOrphans = ({ program, catches }: ProcessTraits): boolean =>
   !catches.includes('SIGCHLD') || shells.includes(program) || inits.test(program);
 
 export interface Collecting {
-  /** It gets this signal while it is still stopped. */
+  /** The signal to send while the parent is still stopped. */
   readonly signal?: string;
-  /** The limits of prlimit(1) that become 0, so that it can open no file and start no program. */
+  /** The prlimit(1) limits to set to 0, so that the parent cannot open files or start programs. */
   readonly limits?: readonly string[];
 }
 
@@ -52,19 +51,19 @@ interface Parent extends ProcessTraits {
   readonly mayLeaveOrphans: boolean;
 }
 
-/** What a parent needs before it continues and collects its dead children. */
+/** Decides how to prepare a stopped parent before it resumes and reaps its dead children. */
 export function howToCollect(parent: Parent, signal: string): Collecting {
   const { program, catches, ignores } = parent;
   const isAlmquist = almquistShells.includes(program);
   // An interactive shell returns to its prompt, and must be able to save its history.
   if (shells.includes(program) && signal !== 'SIGKILL' && ignores.includes('SIGTTOU')) return {};
   if (catches.includes(signal)) {
-    // Bash may run a trap and end before it collects anything.
+    // Bash may run a trap and exit before reaping anything.
     if (isAlmquist || parent.mayLeaveOrphans) return { signal };
     if (program !== 'bash') return {};
   }
   const defersInterrupt = isAlmquist && parent.isWaiting && catches.includes('SIGINT');
-  // Only these shells are known to need no new memory while they collect.
+  // Only Almquist shells are known to reap without allocating memory.
   const limits = ['core', 'nofile', 'nproc', isAlmquist ? 'as' : 'stack'];
   return { ...(defersInterrupt && { signal: 'SIGINT' }), limits };
 }

@@ -27,8 +27,8 @@ export const onceSized = (args: readonly string[]): readonly string[] => [
 ];
 
 /**
- * The commands to try, one after the other, because a container need not have a certain shell.
- * @param args the wanted command. Empty: a login shell
+ * The commands to try in order, because a container may lack any given shell.
+ * @param args the requested command, or empty for a login shell
  */
 export function consoleTries(args: readonly string[]): readonly (readonly string[])[] {
   if (args.length > 0) return [args];

@@ -22,7 +22,7 @@ interface InstanceFacts {
   readonly ports: readonly PortMapping[];
 }
 
-/** These variables replace those of the workload. */
+/** Adds the instance variables, which override the workload's. */
 export function lrpEnvironment(env: readonly EnvVar[], facts: InstanceFacts): EnvVar[] {
   const index = String(facts.index);
   return lastWins([
@@ -35,7 +35,7 @@ export function lrpEnvironment(env: readonly EnvVar[], facts: InstanceFacts): En
   ]);
 }
 
-/** Only when Skep chooses the address. An engine does so after the environment is set. */
+/** Used only when Skep chooses the address. The engine assigns its own after the environment is fixed. */
 export const withInternalIp = (env: readonly EnvVar[], address: string): EnvVar[] =>
   lastWins([{ name: 'CF_INSTANCE_INTERNAL_IP', value: address }, ...env]);
 
@@ -64,9 +64,9 @@ export interface SpecOwner {
   readonly outerAddress?: string | undefined;
   readonly clusterId: string;
   readonly cellId: CellId;
-  /** Its CPU, such as `x64`. */
+  /** The CPU architecture, such as `x64`. */
   readonly arch?: string | undefined;
-  /** The address of host ports. */
+  /** The address that host ports bind to. */
   readonly address: string;
 }
 
@@ -79,12 +79,13 @@ export function lrpSpec(
   ports: readonly PortMapping[],
 ): ContainerSpec {
   const told = lrpEnvironment(lrp.env, { ...names, address: owner.address, ports });
-  // In a Compose file these names mean nothing special, so its own values stay.
+  // These names have no special meaning in Compose, so the file's values take precedence.
   const env = lrp.dockerDefaults ? lastWins([...told, ...lrp.env]) : told;
   const { guid, stopGraceMs } = lrp;
   const own = { definition: definitionOf(lrp), stopGraceMs, ...(lrp.rehearsal && { isCopy: true }) };
   const identity = { kind: 'lrp', guid, ...names, ...own } as const;
-  // The address of the host may be that of a VPN. On loopback, several cells share one machine.
+  // Bind to all addresses, because the host's address may belong to a VPN. Not on loopback, where several cells share a
+  // machine.
   const openPorts = owner.outerAddress === undefined ? lrp.fixedPorts : ports;
   const isOpen = openPorts.length > 0 && isIpv4(owner.address) && !isLoopback(owner.address);
   const open = isOpen && { openPorts };
@@ -102,7 +103,7 @@ export function taskSpec(owner: SpecOwner, task: Task, attempt: string): Contain
   );
 }
 
-/** Linux has no room for a longer host name. */
+/** The maximum hostname length on Linux. */
 const hostnameMax = 64;
 
 function withTemplates(

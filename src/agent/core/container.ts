@@ -1,4 +1,4 @@
-/** The data about containers: what one is made from, and what the engine says about it. */
+/** Container types: the spec that one is created from, and the state that the engine reports. */
 
 import type { ContainerOptions } from '../../model/container-options.ts';
 import type { LogLimit } from '../../model/log-limit.ts';
@@ -6,7 +6,7 @@ import type { Protocol } from '../../model/service.ts';
 import type { EnvVar } from '../../model/workload.ts';
 import type { Device } from './devices.ts';
 
-/** Who a container is. This is stored in its labels, so a new agent can find and adopt it. */
+/** A container's identity, stored in its labels so that a new agent can find and adopt it. */
 export interface ContainerIdentity {
   readonly clusterId: string;
   readonly cellId: string;
@@ -19,7 +19,7 @@ export interface ContainerIdentity {
   readonly instanceGuid: string;
   /** Its name, if it is a sidecar of the instance. */
   readonly sidecar?: string | undefined;
-  /** Only for a sidecar: its place in the order of starts. The main container has 0. */
+  /** A sidecar's position in the start order. The main container is 0. */
   readonly turn?: number | undefined;
   /** The definition of its LRP when it was created. Absent for tasks, and for containers of older agents. */
   readonly definition?: string | undefined;
@@ -27,27 +27,27 @@ export interface ContainerIdentity {
   readonly stopGraceMs?: number | undefined;
   /** When the host shuts down, containers with a higher number stop first. Only the shutdown script reads it. */
   readonly dependencyDepth?: number | undefined;
-  /** Absent: its log has no rate limit. */
+  /** The log rate limit, if any. */
   readonly logLimit?: LogLimit | undefined;
-  /** The domain of its LRP or task. Absent when it was made without service addresses. */
+  /** The domain of its LRP or task. Absent if it was created without service networking. */
   readonly application?: string | undefined;
-  /** The same for its log, also without service addresses. Absent for containers of older agents. */
+  /** The domain for its logs, set even without service networking. Absent for containers from older agents. */
   readonly domain?: string | undefined;
   /** It had egress rules when it was made. */
   readonly isLimited?: boolean | undefined;
   /** It belongs to a rehearsal. It reaches only the other copies, and none of its data is kept. */
   readonly isCopy?: boolean | undefined;
-  /** The MAC address to which the kernel binds it. Absent: it is not bound. */
+  /** The MAC address that the kernel restricts it to, if any. */
   readonly mac?: string | undefined;
-  /** The data of volumes that it mounts. Absent: none. */
+  /** The volume data sets that it mounts, if any. */
   readonly volumes?: readonly MountedSet[] | undefined;
   /** The ID of the volume that it was started to replicate, as a PostgreSQL primary. */
   readonly mirrored?: string | undefined;
-  /** The `VOLUME`s of its image that lie in a volume above them. Absent: none. */
+  /** Image `VOLUME`s that are stored in a volume mounted at a parent path, if any. */
   readonly joined?: readonly string[] | undefined;
-  /** What the cell must know to show its log: values of secrets, or only the passwords that its definition spells out. */
+  /** What the cell must mask in its logs: secret values, or only the passwords in its definition. */
   readonly hides?: 'secrets' | 'passwords' | undefined;
-  /** Says which values its secrets with a signal had at its start. Absent: it has none. */
+  /** Identifies the values that its signalled secrets had at startup. Absent if it has none. */
   readonly secretsStamp?: string | undefined;
 }
 
@@ -71,40 +71,40 @@ export interface MountedSet {
 export interface PortMapping {
   readonly containerPort: number;
   readonly hostPort: number;
-  /** Absent: tcp. */
+  /** Defaults to tcp. */
   readonly protocol?: Protocol | undefined;
 }
 
-/** A port of the host from which the rules of the kernel lead to the container. The engine knows nothing of it. */
+/** A host port that kernel rules forward to the container, without the engine's involvement. */
 export interface ExposedMapping extends PortMapping {
   readonly protocol: Protocol;
 }
 
-/** Where a container goes, and how it finds names. */
+/** A container's network attachment and DNS settings. */
 export interface ContainerPlace {
   /** The network of the engine. */
   readonly network: string;
   readonly address: string;
-  /** The kernel lets it send only with this MAC address and with `address`. Absent: it is not bound to them. */
+  /** If set, the kernel lets the container send only from this MAC address and `address`. */
   readonly mac?: string | undefined;
   /** The file of this host that becomes its `/etc/resolv.conf`. */
   readonly resolvConf: string;
-  /** Whom the engine's own name server asks. Absent: it has none, because it uses the network of the host. */
+  /** The upstream servers for the engine's embedded DNS. Absent with host networking. */
   readonly nameServers?: readonly string[] | undefined;
-  /** Names for its `/etc/hosts`, because it asks other name servers. */
+  /** Entries for `/etc/hosts`, needed if the container uses other name servers. */
   readonly hosts?: readonly { readonly name: string; readonly address: string }[] | undefined;
 }
 
 export type ContainerMount = { readonly target: string; readonly isReadOnly: boolean } & (
   | {
       readonly kind: 'folder';
-      /** A path of the host without links. It must exist. */
+      /** An existing host path without symlinks. */
       readonly source: string;
-      /** It is empty, and first gets the files that the image has at `target`. */
+      /** The directory is empty and is first populated with the image's files at `target`. */
       readonly isFilled?: boolean;
-      /** Other file systems below it stay out, because the engine would not make them read-only. */
+      /** Excludes nested mounts, because the engine would not make them read-only. */
       readonly isAlone?: boolean;
-      /** It is this volume of the engine, or a part of it. */
+      /** Set if the source is an engine volume or a subdirectory of one. */
       readonly adopted?: { readonly name: string; readonly isWhole: boolean };
     }
   | {
@@ -142,17 +142,17 @@ export interface ContainerSpec {
   readonly isInteractive?: boolean | undefined;
   readonly options?: ContainerOptions | undefined;
   readonly devices?: readonly Device[] | undefined;
-  /** OCI runtime. Absent: the engine chooses. */
+  /** The OCI runtime. Defaults to the engine's. */
   readonly runtime?: string | undefined;
   /** The cell chooses the host ports, because the workload must find them in its environment. */
   readonly ports: readonly PortMapping[];
-  /** The address of host ports. */
+  /** The address that host ports bind to. */
   readonly hostAddress: string;
-  /** Those of `ports` that answer at all IPv4 addresses of the host. */
+  /** The subset of `ports` bound to all of the host's IPv4 addresses. */
   readonly openPorts?: readonly PortMapping[] | undefined;
-  /** Absent: the default network of the engine, with any address. */
+  /** If omitted, uses the engine's default network with any address. */
   readonly place?: ContainerPlace | undefined;
-  /** It has no place and no ports, but uses the network of this container, which must run. */
+  /** Shares this running container's network instead of having its own `place` and ports. */
   readonly networkOf?: { readonly id: string; readonly isBound: boolean } | undefined;
   readonly exposed?: readonly ExposedMapping[] | undefined;
 }
@@ -172,25 +172,25 @@ export interface Container {
   readonly identity: ContainerIdentity;
   readonly state: ContainerState;
   readonly hostname?: string | undefined;
-  /** Somebody paused its processes. It counts as running. */
+  /** Its processes are paused. The state is still `running`. */
   readonly isPaused?: boolean;
   /** Set when it has ended. */
   readonly exitCode: number | undefined;
   readonly oomKilled: boolean;
   readonly startedAt: number | undefined;
   readonly finishedAt: number | undefined;
-  /** The main process, as the host numbers it. 0: it does not run. */
+  /** The main process's host PID, or 0 if it is not running. */
   readonly pid: number;
   /** It is known before the start if Skep chose it. */
   readonly ipAddress: string;
   readonly ports: readonly PortMapping[];
-  /** The address of the host to which the engine has bound them. Absent: all addresses, or no ports. */
+  /** The host address that its ports are bound to. Absent if bound to all addresses, or if it has no ports. */
   readonly boundTo?: string | undefined;
-  /** Absent: the default network of the engine. */
+  /** Absent for the engine's default network. */
   readonly network?: string | undefined;
-  /** The ids of its devices. Absent: none. */
+  /** The IDs of its devices, if any. */
   readonly deviceIds?: readonly string[] | undefined;
-  /** The volumes that the engine has made for the `VOLUME`s of its image, with their paths on the host. Absent: none. */
+  /** Any anonymous volumes that the engine created for the image's `VOLUME`s, with their host paths. */
   readonly imageVolumes?: readonly {
     readonly name: string;
     readonly source: string;

@@ -13,11 +13,11 @@ export interface DeviceFile {
 
 export interface Device {
   readonly name: string;
-  /** Its path, or the UUID of a GPU. The labels of a container have it, so the next agent knows what is in use. */
+  /** The device path or GPU UUID. Stored in container labels, so that the next agent knows what is in use. */
   readonly id: string;
   /** How many containers may use it at once. */
   readonly shares: number;
-  /** Empty for a GPU of NVIDIA, whose toolkit adds the files. */
+  /** Empty for an NVIDIA GPU, whose toolkit adds the files. */
   readonly files: readonly DeviceFile[];
 }
 
@@ -27,7 +27,10 @@ export interface HostDevices {
   readonly problems: readonly { readonly name: string; readonly problem: string }[];
 }
 
-/** Without the GPUs that this engine cannot give to a container. The Docker API of older Podman cannot name them. */
+/**
+ * Removes GPUs that the engine cannot assign to a container. The Docker API of older Podman versions cannot request
+ * them.
+ */
 export function usableWith(engineName: string, devices: HostDevices): HostDevices {
   const { found, problems } = devices;
   if (!isPodmanBefore(engineName, 5, 4) || nvidiaIds(found).length === 0) return devices;
@@ -38,7 +41,7 @@ export function usableWith(engineName: string, devices: HostDevices): HostDevice
   };
 }
 
-/** What the cell tells the cluster. */
+/** The device counts that the cell advertises. */
 export function countedDevices({ found, problems }: HostDevices): Pick<CellPresence, 'devices'> {
   const devices = [...new Set([...found, ...problems].map(({ name }) => name))].map((name) => {
     const count = found.reduce((sum, one) => sum + (one.name === name ? one.shares : 0), 0);
@@ -49,8 +52,8 @@ export function countedDevices({ found, problems }: HostDevices): Pick<CellPrese
 }
 
 /**
- * The least used first. Undefined: too few are free.
- * @param taken an id for each share that is in use
+ * Picks the least used devices. Returns undefined if too few are free.
+ * @param taken one device ID per share in use
  */
 export function chooseDevices(
   found: readonly Device[],
@@ -72,7 +75,7 @@ export function chooseDevices(
   return chosen;
 }
 
-/** Each file once. If two want the same place in the container, the second gets `.1` behind it. */
+/** Deduplicates device files. If two have the same container path, the second gets a `.1` suffix. */
 export function filesOf(devices: readonly Device[]): (DeviceFile & Pick<Device, 'name'>)[] {
   const all = devices.flatMap(({ name, files }) =>
     files.map((file) => [file.path, { ...file, name }] as const),
@@ -86,7 +89,7 @@ export function filesOf(devices: readonly Device[]): (DeviceFile & Pick<Device, 
 export const nvidiaIds = (devices: readonly Device[]): string[] =>
   devices.filter(({ files }) => files.length === 0).map(({ id }) => id);
 
-/** Tells a container where its devices are. Images for CUDA ask for all GPUs in their environment, so that is replaced. */
+/** Environment variables that locate a container's devices. Overrides the request for all GPUs that CUDA images set. */
 export function deviceEnvironment(devices: readonly Device[] = []): EnvVar[] {
   const named = Map.groupBy(filesOf(devices.filter(({ name }) => name !== gpu)), ({ name }) => name);
   const ids = nvidiaIds(devices);

@@ -1,4 +1,4 @@
-/** Gives a container with `dockerDefaults` the rights that Docker gives, as far as its cell allows them. */
+/** Gives a container with `dockerDefaults` Docker's default privileges, as far as its cell allows. */
 import {
   type Allowed,
   dockerCapabilities,
@@ -8,7 +8,7 @@ import {
 } from '../../model/container-rights.ts';
 import { type ContainerSpec, isBound } from './container.ts';
 
-/** @param spec with its place, if it gets one */
+/** @param spec must already include its `place`, if it has one */
 export function withDockerRights(spec: ContainerSpec, allowed: Allowed): ContainerSpec {
   const { options = {} } = spec;
   const { dockerDefaults, capAdd = [], capDrop = [], securityOpt = [] } = options;

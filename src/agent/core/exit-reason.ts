@@ -21,7 +21,7 @@ export function exitReason(container: Pick<Container, 'exitCode' | 'oomKilled'>)
   return container.oomKilled ? `${status} (out of memory)` : status;
 }
 
-/** The same for programs, with the last lines of output. */
+/** The structured exit cause, including the last lines of output. */
 export function exitCause(
   { exitCode: status, oomKilled }: Pick<Container, 'exitCode' | 'oomKilled'>,
   lines: readonly OutputLine[],
@@ -41,7 +41,7 @@ export function exitCause(
   };
 }
 
-/** What it wrote to standard error counts first. */
+/** Picks the most relevant output line, preferring stderr. */
 function lineOf(lines: readonly OutputLine[]): string {
   const errors = lines.filter(({ stream }) => stream === 'stderr');
   return lastWords((errors.length > 0 ? errors : lines).map(({ text }) => plainText(text))).slice(

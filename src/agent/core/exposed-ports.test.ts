@@ -5,7 +5,7 @@ import { imagePorts } from './image-ports.ts';
 const tcp = (port: number) => ({ port, protocol: 'tcp' as const });
 const udp = (port: number) => ({ port, protocol: 'udp' as const });
 
-test('ports of the LRP, published ones and those of the image are exposed once each', () => {
+test('exposes each declared, published and image port once', () => {
   const lrp = {
     ports: [80],
     fixedPorts: [{ containerPort: 443, hostPort: 443 }],
@@ -15,21 +15,21 @@ test('ports of the LRP, published ones and those of the image are exposed once e
   expect(portsToExpose(lrp, [tcp(9000), tcp(9001)])).toEqual([tcp(9000), udp(53), tcp(9001)]);
 });
 
-test('what the engine publishes is open already, but only for TCP', () => {
+test('skips TCP ports that the engine already publishes, but not their UDP counterparts', () => {
   const lrp = { ports: [80], fixedPorts: [{ containerPort: 443, hostPort: 443 }] };
   expect(portsToExpose(lrp, [tcp(80), udp(80), tcp(443), udp(443)])).toEqual([udp(80), udp(443)]);
 });
 
-test('ports are given in turn, also past the end of the range', () => {
+test('allocates ports sequentially and wraps around', () => {
   expect(portsInTurn(32_766, 3, new Set([32_767]))).toEqual([32_766, 30_000, 30_001]);
 });
 
-test('when the range is full, nobody gets more', () => {
+test('returns fewer ports when the range is exhausted', () => {
   const all = new Set(Array.from({ length: 2_767 }, (_, at) => 30_001 + at));
   expect(portsInTurn(31_000, 2, all)).toEqual([30_000]);
 });
 
-test('images name ports in several ways', () => {
+test('parses image ports and ranges, ignoring invalid ones', () => {
   expect(imagePorts(['8000-8002/tcp', '53/udp', '80', '0/tcp', '70000/tcp', '9/sctp', 'web'])).toEqual([
     udp(53),
     tcp(80),
@@ -39,7 +39,7 @@ test('images name ports in several ways', () => {
   ]);
 });
 
-test('an image that names thousands gets the first 64', () => {
+test("limits an image's ports to the first 64", () => {
   const ports = imagePorts(['10000-20000/udp', '80/tcp']);
   expect([ports.length, ports[0], ports.at(-1)]).toEqual([64, tcp(80), udp(10_062)]);
 });

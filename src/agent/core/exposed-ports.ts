@@ -1,13 +1,13 @@
-/** Which ports of a container get a port of the host that only hosts of the cluster reach. */
+/** Decides which container ports get a host port that only cluster hosts can reach. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ExposedPort } from '../../model/service.ts';
 import { exposedPorts } from '../../router/core/rules.ts';
 
-/** Those that the engine publishes for the cell, 20,000 to 29,999, are open to everybody. */
+/** Separate from the ports that the engine publishes (20,000 to 29,999), which are open to everyone. */
 export const exposedRange = exposedPorts;
 
-/** What an LRP asks for itself. The engine publishes TCP ports of `ports` and `fixedPorts` already. */
+/** The ports to expose for an LRP, excluding the TCP `ports` and `fixedPorts` that the engine already publishes. */
 export function portsToExpose(
   lrp: Pick<DesiredLrp, 'ports' | 'fixedPorts' | 'expose' | 'service' | 'networkMode'>,
   ofImage: readonly ExposedPort[] = [],

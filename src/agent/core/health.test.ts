@@ -46,12 +46,12 @@ test('[diego 155] each check passes once before any is a liveness check', () => 
   expect(nextHealthAt(health)).toBe(32_020);
 });
 
-test('a probe that runs is not started again', () => {
+test('does not start a probe that is already running', () => {
   const health = probeStarted(startHealth(plan([tcp(1)]), { startedAt: 0 }, 0), 0);
   expect(dueProbes(health, 100_000)).toEqual([]);
 });
 
-test('[diego 149] the start timeout tells what each check said last', () => {
+test("[diego 149] a start timeout reports each check's last output", () => {
   let health = startHealth(plan([tcp(1), tcp(2)], [], 3_000), { startedAt: 0 }, 0);
   health = run(health, 0, failed('one'), 10);
   health = run(health, 1, failed('two'), 10);
@@ -61,7 +61,7 @@ test('[diego 149] the start timeout tells what each check said last', () => {
   expect(nextHealthAt(late)).toBeUndefined();
 });
 
-test('[diego 134] without a start timeout only a check is waited for', () => {
+test('[diego 134] waits indefinitely without a start timeout', () => {
   const health = startHealth(plan([tcp(1)], [], 0), { startedAt: 0 }, 0);
   expect(checkStartDeadline(health, 1e12)).toBe(health);
 });
@@ -74,7 +74,7 @@ test('[diego 155] either of two liveness checks ends the instance', () => {
   );
 });
 
-test('an instance that ran well ends after several failures in a row, repeated soon', () => {
+test('retries a failed liveness check sooner, and fails after three consecutive failures', () => {
   let health = startHealth(plan([tcp(1)]), { startedAt: 0, adopted: { routable: true } }, 0);
   const fail = (now: number): void => {
     health = run(health, 0, failed('timed out'), now);
@@ -92,7 +92,7 @@ test('an instance that ran well ends after several failures in a row, repeated s
   );
 });
 
-test('a readiness check may be allowed some failures', () => {
+test('a readiness check honours its failure threshold', () => {
   const check = { ...tcp(1, 1_000), failures: 2 };
   let health = startHealth(plan([], [check]), { startedAt: 0, adopted: { routable: true } }, 0);
   health = run(health, 0, failed('busy'), 1_000);
@@ -100,7 +100,7 @@ test('a readiness check may be allowed some failures', () => {
   expect(run(health, 0, failed('busy'), 3_000).routable).toBe(false);
 });
 
-test('[diego 157] readiness flips routes and never fails', () => {
+test('[diego 157] readiness toggles routing but never fails the instance', () => {
   let health = startHealth(plan([], [tcp(1, 1_000), tcp(2, 1_000)]), { startedAt: 0 }, 0);
   expect(health).toMatchObject({ phase: 'healthy', routable: false });
   health = run(health, 0, passed, 0);
@@ -113,20 +113,20 @@ test('[diego 157] readiness flips routes and never fails', () => {
   expect(run(health, 0, passed, 3_000).routable).toBe(true);
 });
 
-test('readiness is not asked before the instance is healthy', () => {
+test('runs readiness checks only once the instance is healthy', () => {
   const health = startHealth(plan([tcp(1)], [tcp(2)]), { startedAt: 0 }, 0);
   expect(dueProbes(health, 0)).toEqual([0]);
   expect(dueProbes(run(health, 0, passed, 5), 5)).toEqual([1]);
 });
 
-test('an outcome that says nothing changes nothing but the time', () => {
+test('an inconclusive result only reschedules the check', () => {
   const healthy = startHealth(plan([tcp(1)]), { startedAt: 0, adopted: { routable: true } }, 0);
   const after = run(healthy, 0, { kind: 'inconclusive' }, 30_000);
   expect(after).toMatchObject({ phase: 'healthy', routable: true, verdict: undefined });
   expect(nextHealthAt(after)).toBe(32_000);
 });
 
-test("a check that does not pass yet is asked soon, then at Diego's pace", () => {
+test("retries a failing startup check quickly, then backs off to Diego's interval", () => {
   let health = startHealth(plan([tcp(1)]), { startedAt: 0 }, 0);
   const pauses: number[] = [];
   for (let now = 0; pauses.length < 7; ) {

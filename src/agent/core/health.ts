@@ -1,10 +1,8 @@
 /**
- * Decides what the results of an instance's checks mean. All times are by the monotonic clock.
- *
- * While an instance starts, its checks run often, because most workloads answer within a fraction of a second. All must
- * pass once before the start timeout ends. After that, each check has its own interval, and only several failures in a
- * row count as a crash: a single late answer says little. Readiness checks only decide whether the instance gets
- * traffic.
+ * The health state machine of an instance. All times are monotonic. During startup, checks run frequently, because most
+ * workloads respond within a fraction of a second. All must pass once before the start timeout. After that, each check
+ * runs at its own interval, and only consecutive failures cause a crash, since one slow response means little.
+ * Readiness checks only control traffic.
  */
 import type { Check } from '../../model/check.ts';
 import type { KnownCause } from '../../model/crash-cause.ts';
@@ -17,8 +15,8 @@ export type CheckOutcome =
   | { readonly kind: 'inconclusive' };
 
 /**
- * With `start` it is Docker's kind, which runs every few seconds until it first passes, and no sooner. Images rely on
- * that: a database that sets itself up answers for a moment, and then starts again. `remark` follows each failure.
+ * `start` marks a Docker-style check, which runs only every few seconds until it first passes. Images rely on that: an
+ * initializing database responds briefly and then restarts. `remark` is appended to each failure.
  */
 type PacedCheck = Check & {
   readonly start?: { readonly periodMs: number; readonly intervalMs: number };
@@ -27,7 +25,7 @@ type PacedCheck = Check & {
   readonly isOnce?: boolean;
 };
 
-/** The longest pause between two checks of Docker's kind that have never passed, unless its start period says more. */
+/** The maximum interval for a Docker-style check that has not passed yet, outside its start period. */
 const startingPauseMs = 5_000;
 
 export interface ProbeState {
@@ -40,7 +38,7 @@ export interface ProbeState {
   readonly failures: number;
   /** It has passed at least once. */
   readonly everPassed: boolean;
-  /** Its last result, without inconclusive ones. */
+  /** The last conclusive result. */
   readonly passed: boolean;
   /** Its output at the last failure. Undefined when it passes. */
   readonly output: string | undefined;
@@ -51,14 +49,14 @@ export interface ProbeState {
 export interface Health {
   readonly phase: 'starting' | 'healthy' | 'failed';
   readonly startedAt: number;
-  /** When the start timeout ends. Undefined: never. */
+  /** When the start timeout expires, or undefined if there is none. */
   readonly startDeadlineAt: number | undefined;
   readonly startTimeoutMs: number;
   readonly probes: readonly ProbeState[];
   readonly routable: boolean;
   /** Why the instance must stop, once it has failed. */
   readonly verdict: string | undefined;
-  /** The same for programs. */
+  /** The structured form of `verdict`. */
   readonly crashCause?: KnownCause | undefined;
 }
 
@@ -72,7 +70,9 @@ export interface HealthPlan {
 export interface HealthStart {
   /** When the checks began. The start timeout counts from here. */
   readonly startedAt: number;
-  /** Set when an earlier agent reported it as running. It then counts as healthy, and as ready as it was. */
+  /**
+   * Set if a previous agent reported the instance as running. It then starts out healthy, with its previous readiness.
+   */
   readonly adopted?: { readonly routable: boolean } | undefined;
 }
 
@@ -111,7 +111,7 @@ export function dueProbes(health: Health, now: number): number[] {
   );
 }
 
-/** When to look again. Undefined: when a running check has ended, or never. */
+/** The time of the next probe or deadline. Undefined if nothing is scheduled, as while all checks are in flight. */
 export function nextHealthAt(health: Health): number | undefined {
   const moments = health.probes.filter((probe) => isWanted(health, probe)).map((probe) => probe.dueAt);
   if (health.phase === 'starting' && health.startDeadlineAt !== undefined)
@@ -132,7 +132,7 @@ export function probeStarted(health: Health, index: number): Health {
   return withProbe(health, index, { inFlight: true });
 }
 
-/** Takes in one result. */
+/** Applies a probe's result. */
 export function probeEnded(health: Health, index: number, outcome: CheckOutcome, now: number): Health {
   const probe = health.probes[index];
   if (probe === undefined || health.phase === 'failed') return health;
@@ -172,15 +172,15 @@ function hasUsedRetries(
   return now - startedAt >= check.start.periodMs + (check.failures ?? defaults.checkFailures) * attemptMs;
 }
 
-/** How many failures in a row count. */
+/** The threshold for consecutive failures. */
 function failuresOf({ phase }: Health, { check, purpose }: ProbeState): number {
   if (phase === 'starting') return 1;
   return check.failures ?? (purpose === 'liveness' ? defaults.checkFailures : 1);
 }
 
 /**
- * Undefined: it is a check of Skep's own kind.
- * @param startingMs undefined once it has passed
+ * The delay before the next Docker-style check, or undefined for a native Skep check.
+ * @param startingMs the time since the start, or undefined once the check has passed
  */
 function dockerPauseMs(
   { start, intervalMs }: PacedCheck,
@@ -192,7 +192,10 @@ function dockerPauseMs(
     : Math.min(intervalMs, start.intervalMs, startingPauseMs);
 }
 
-/** During the start 100 ms, then twice as long each time, up to 2 s. A check that has passed once always waits 2 s. */
+/**
+ * Backs off from 100 ms to 2 s until a check first passes, then stays at 2 s. A healthy instance's liveness checks use
+ * `checkRepeatMs` instead.
+ */
 function pauseAfterFailureMs(
   { phase }: Health,
   { check, purpose, failures, everPassed }: ProbeState,
@@ -213,7 +216,7 @@ export function checkStartDeadline(health: Health, now: number): Health {
   return failed(health, verdict, { code: 'start-timeout', afterMs, said });
 }
 
-/** The last output of all checks that fail. Undefined: none fails. */
+/** The latest output of all failing checks, or undefined if none is failing. */
 export function lastOutput(health: Health): string | undefined {
   const outputs = health.probes.flatMap((probe) => probe.output ?? []);
   return outputs.length === 0 ? undefined : [...new Set(outputs)].join('; ');

@@ -19,7 +19,7 @@ test.each<[Healthcheck | undefined, ImageHealthcheck, object[]]>([
     {},
     [{ args: ['/bin/sh', '-c', 'a | b'], timeoutMs: 30_000, failures: 3 }],
   ],
-])('%j with the image %j', (own, ofImage, checks) => {
+])("merges the healthcheck %j with the image's %j", (own, ofImage, checks) => {
   expect(planOf(own, ofImage).checks).toMatchObject(checks);
 });
 
@@ -32,7 +32,7 @@ test('a long interval does not delay the first pass', () => {
   expect([passed.routable, dueProbes(passed, 609_999)]).toEqual([true, []]);
 });
 
-test("a service of a Compose file that never passes fails after Docker's time, and is told whose check it is", () => {
+test("a Compose service that never passes fails after Docker's timeout, and the error names the image's HEALTHCHECK", () => {
   const service = { ...lrp, startTimeoutMs: 0, healthcheck: {} };
   const broken = { test: ['CMD', 'x'], intervalMs: 2_000, timeoutMs: 1_000, retries: 2 };
   expect(withHealthcheck(service, broken).startTimeoutMs).toBe(0);
@@ -46,7 +46,7 @@ test("a service of a Compose file that never passes fails after Docker's time, a
   expect(checkStartDeadline(failed, 6_000).verdict).toMatch(/no curl .*image's HEALTHCHECK.*disable: true/);
 });
 
-/** The seconds at which it is asked, and at which it has failed. */
+/** Returns the seconds at which the check runs, and the second at which the instance fails. */
 function life(passes: (second: number) => boolean) {
   const pace = {
     intervalMs: 10_000,
@@ -74,7 +74,7 @@ function life(passes: (second: number) => boolean) {
   return { asked };
 }
 
-test("it is asked every few seconds until it passes, then at Docker's pace, and fails no sooner than there", () => {
+test("checks every few seconds until the first pass, then at Docker's interval, and fails no sooner than in Docker", () => {
   expect(life(() => false)).toEqual({ asked: [3, 6, 9, 12, 15, 18, 21, 24, 27, 30, 33], failed: 33 });
   expect(life((second) => second === 3)).toEqual({ asked: [3, 13, 23], failed: 23 });
   expect(life((second) => second % 20 === 3).failed).toBeUndefined();

@@ -1,4 +1,4 @@
-/** Turns Docker's kind of health check, from a definition and its image, into one more check of the cell. */
+/** Converts a Docker-style health check, from a definition and its image, into an additional cell check. */
 
 import type { Healthcheck } from '../../model/check.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -23,7 +23,7 @@ export function withHealthcheck(
   image: ImageHealthcheck,
 ): HealthPlan {
   const { healthcheck: own } = plan;
-  // What an image says is never a reference. Its `${NAME}` is for the shell.
+  // Escape the image's command: its `${NAME}` is for the shell, and never a secret reference.
   const names = new Set(usesOf(plan).flatMap(({ ref }) => ref ?? []));
   const [kind, ...words] = own?.test ?? image.test?.map((word) => withReferences([word], names)) ?? [];
   if (own === undefined || words.length === 0 || (kind !== 'CMD' && kind !== 'CMD-SHELL')) return plan;

@@ -23,6 +23,6 @@ test.each([
   'pg_dump postgres://ann:hunter2@db >/data/dump',
   'redis-cli -a hunter2 --rdb /data/dump',
   'mongodump --password hunter2 -o /data/dump',
-])('the output of `%s` loses its password and keeps its paths', (line) => {
+])('hides the password but keeps the paths in the output of `%s`', (line) => {
   expect(commandHider(line)('hunter2 /data/dump')).toBe('[password of the command] /data/dump');
 });

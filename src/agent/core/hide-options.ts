@@ -1,4 +1,4 @@
-/** Takes what viewers may not see out of the error of a start. The engine quotes whatever it does not accept. */
+/** Redacts start errors for viewers, because the engine quotes any input that it rejects. */
 import type { ContainerOptions } from '../../model/container-options.ts';
 import { passwordsOfCommand } from '../../model/passwords.ts';
 import { withoutQuotedOptions } from '../../model/quoted-options.ts';
@@ -21,10 +21,12 @@ const partsOf = (option: string): string[] => [
   }),
 ];
 
-/** Viewers see the paths of hosts, and a refusal must name them. The address of a share begins with two slashes. */
+/**
+ * Host paths stay visible: viewers can see them anyway, and errors need them. A network share starts with two slashes.
+ */
 const isHostPath = (name: string, value: string): boolean => name === 'device' && /^\/(?!\/)/.test(value);
 
-/** @param volumes those that the work mounts */
+/** @param volumes the volumes that the workload mounts */
 export function optionHider(work: WithOptions, volumes: readonly Pick<Volume, 'driver'>[]): Hide {
   const { env, logging } = work;
   const options = [
@@ -45,19 +47,19 @@ export function optionHider(work: WithOptions, volumes: readonly Pick<Volume, 'd
   return (text) => withoutQuotedOptions(hide(hideLine(text)));
 }
 
-/** The engine quotes a program that it does not find. By mistake that may be a whole command line. */
+/** The engine quotes a program that it cannot find, which may mistakenly be a whole command line. */
 function lineHider(work: Work): Hide {
   const [line = ''] = [...(work.entrypoint ?? []), ...(work.action?.args ?? [])];
   const forms = /\s/.test(line) ? [line, JSON.stringify(line).slice(1, -1)] : [];
   return (text) => forms.reduce((rest, form) => rest.replaceAll(form, () => shownLine([line])), text);
 }
 
-/** For the output of a command inside an instance. The engine writes there too when it does not find the program. */
+/** Redacts the output of a command inside an instance, where the engine also reports a missing program. */
 export function ownCommandHider(work: Work): Hide {
   const [hideLine, hide] = [lineHider(work), hiderOf(spelledIn(work))];
   return (text) => hide(hideLine(text));
 }
 
-/** For the output of a command around a backup. Viewers do not see the command, but its error may quote it. */
+/** Redacts the output of a pre- or post-backup command. Viewers cannot see the command, but its errors may quote it. */
 export const commandHider = (line: string): Hide =>
   hiderOf(passwordsOfCommand(line).map((text) => ({ kind: 'password', name: 'of the command', text })));

@@ -26,7 +26,7 @@ if (engine === undefined) throw new Error('the example has an engine');
 const kernel = 'found' in well.kernel ? well.kernel.found : undefined;
 if (kernel === undefined) throw new Error('the example has a kernel');
 
-/** What is not ok: id → verdict. */
+/** Returns the verdicts of the checks that are not ok, by ID. */
 function findings(change: Partial<HostProbe>): Record<string, string> {
   const checks = hostChecks({ ...well, ...change });
   for (const { verdict, remedy, id } of checks) {
@@ -38,14 +38,14 @@ function findings(change: Partial<HostProbe>): Record<string, string> {
   );
 }
 
-test('a host that is well has no finding, and no remedy', () => {
+test('a healthy host has no findings or remedies', () => {
   expect(findings({})).toEqual({});
 });
 
 test.each([
   [undefined, 'GRUB_CMDLINE_LINUX in /etc/default/grub'],
   ['/boot/firmware/cmdline.txt', 'the kernel command line in /boot/firmware/cmdline.txt'],
-])('with the file %s, options of the kernel go to %s', (cmdlineFile, place) => {
+])('with the cmdline file %s, suggests adding kernel options to %s', (cmdlineFile, place) => {
   const remedies = hostChecks({
     ...well,
     engine: { found: { ...engine, warnings: ['WARNING: No memory limit support'] } },
@@ -138,7 +138,7 @@ test.each<[string, Partial<HostProbe>, string]>([
     'podman.socket',
   ],
   ['slow', { engine: { found: { ...engine, name: 'podman 4.3.1', driver: 'vfs' } } }, 'storage.conf'],
-])('a Podman that is %s has a remedy of its own', (_, change, words) => {
+])('suggests a Podman-specific fix if Podman is %s', (_, change, words) => {
   const remedies = hostChecks({ ...well, ...change }).map(({ remedy }) => remedy ?? '');
   expect(remedies.join()).toContain(words);
   expect(remedies.join()).not.toContain('docker');

@@ -1,4 +1,4 @@
-/** What the doctor says about a host, from the facts that host/host-probe.ts finds. */
+/** The doctor's host checks, based on the data from host/host-probe.ts. */
 
 import { asked, atLeast, atMost, type Check, check, type Found } from '../../api/status/doctor-shapes.ts';
 import { hostProblemText } from '../../api/status/status-text.ts';
@@ -27,7 +27,7 @@ export interface HostProbe {
   readonly dataDir: string;
   readonly engine: Found<EngineFacts>;
   readonly disk: Found<{ readonly freeMb: number; readonly totalMb: number }>;
-  /** How long each of some small writes took until it was on disk. */
+  /** The durations of several small synced writes. */
   readonly fsyncMs: Found<readonly number[]>;
   /** The soft limit of the agent, or of this process if no agent runs. */
   readonly openFiles: Found<number>;
@@ -37,26 +37,26 @@ export interface HostProbe {
     readonly overlay: boolean;
     readonly forwarding: boolean;
     readonly controllers: readonly string[];
-    /** The file with its options, where the host boots without GRUB, as a Raspberry Pi does. */
+    /** The kernel command line file on hosts that boot without GRUB, such as a Raspberry Pi. */
     readonly cmdlineFile?: string | undefined;
   }>;
-  /** Undefined without systemd, or when it knows no such unit. */
+  /** Undefined without systemd, or if the unit does not exist. */
   readonly unit: Found<
     { readonly active: string; readonly enabled: string; readonly restarts: number } | undefined
   >;
   /** Whether the kernel says that the clock is synchronised. */
   readonly clockSynchronised: Found<boolean>;
-  /** Which of `volumePrograms` are not installed. Absent: this host runs no containers. */
+  /** The `volumePrograms` that are not installed. Omitted if this host runs no containers. */
   readonly lackingPrograms?: readonly string[] | undefined;
-  /** Absent: this host runs no containers. */
+  /** Omitted if this host runs no containers. */
   readonly volumeFolder?: Found<VolumeDirectoryFacts> | undefined;
-  /** The path of the static busybox, or null without one. Absent: this host runs no containers. */
+  /** The path of the static busybox, or null if there is none. Omitted if this host runs no containers. */
   readonly busybox?: string | null | undefined;
 }
 
 /**
- * One check for each question, in a useful order.
- * @param problems what the agent itself reports
+ * Returns all host checks in display order.
+ * @param problems the problems that the agent itself reports
  */
 export function hostChecks(probe: HostProbe, problems: readonly HostProblem[] = []): Check[] {
   const checks = [
@@ -221,7 +221,9 @@ function diskSpace({ disk, dataDir }: HostProbe): Check {
   });
 }
 
-/** etcd recommends that 99 of 100 writes take less than 10 ms. Above 100 ms the servers begin to elect new leaders. */
+/**
+ * etcd recommends a 99th percentile write latency below 10 ms. Above 100 ms, servers start holding leader elections.
+ */
 function diskLatency({ fsyncMs, dataDir }: HostProbe): Check {
   return asked('disk.fsync', fsyncMs, (times) => {
     const sorted = [...times].sort((a, b) => a - b);

@@ -17,9 +17,9 @@ const well: HostLook = {
 };
 const withDisk = (change: Partial<DiskLook>): Partial<HostLook> => ({ disks: [{ ...disk, ...change }] });
 
-test('a host that lacks nothing has no trouble', () => {
+test('reports no problems for a healthy host', () => {
   expect(findHostProblems(well)).toEqual([]);
-  // btrfs counts no files.
+  // btrfs reports no inode counts.
   const btrfs = withDisk({ space: { freeMb: 50_000, freeFiles: 0, files: 0 } });
   expect(findHostProblems({ ...well, ...btrfs })).toEqual([]);
 });
@@ -52,7 +52,7 @@ test.each<[string, Partial<HostLook>, RegExp]>([
     { log: { path: '/var/log/x', reason: 'ENOSPC' } },
     /cannot write its log to \/var\/log\/x: ENOSPC/,
   ],
-])('a host with a resource that is %s is told of with a remedy', (_what, change, says) => {
+])('reports a resource problem with a fix: %s', (_what, change, says) => {
   const troubles = findHostProblems({ ...well, ...change });
   expect(troubles).toHaveLength(1);
   const [problem = ''] = problemLines(hostProblems([{ host: 'a', troubles }]));
@@ -60,7 +60,7 @@ test.each<[string, Partial<HostLook>, RegExp]>([
   expect(problem).toMatch(/; \w+/);
 });
 
-test('what the engine lacks is told apart from what the agent lacks', () => {
+test("distinguishes the engine's disk problems from the agent's", () => {
   const full = { ...disk, error: 'ENOSPC' };
   const ofEngine = { ...disk, path: '/var/lib/docker', ofEngine: true, space: undefined, error: 'EROFS' };
   expect(findHostProblems({ ...well, disks: [full, ofEngine] })).toEqual([
@@ -69,13 +69,13 @@ test('what the engine lacks is told apart from what the agent lacks', () => {
   ]);
 });
 
-test('figures that move a little are the same trouble', () => {
+test('small changes in a value produce the same problem', () => {
   const at = (freeMb: number) =>
     findHostProblems({ ...well, ...withDisk({ space: { freeMb, freeFiles: 9, files: 9 } }) });
   expect(at(200)).toEqual(at(190));
 });
 
-test('hosts with the same trouble share a sentence, and a later release may know others', () => {
+test('groups hosts with the same problem, and handles codes from newer releases', () => {
   const troubles = [{ code: 'disk.full', path: '/x', figure: 0 }];
   const hosts = ['a', 'b', 'c', 'd', 'e'].map((host) => ({ host, troubles }));
   const [shared, other] = problemLines(

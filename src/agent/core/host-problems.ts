@@ -1,10 +1,10 @@
-/** Decides what a host lacks, from the metrics that host/host-watch.ts reads. */
+/** Detects host resource problems from the readings of host/host-watch.ts. */
 import type { HostProblem } from '../../model/host-problem.ts';
 
 /** A directory that the agent or the engine writes to. */
 export interface DiskLook {
   readonly path: string;
-  /** Undefined when the kernel did not say. */
+  /** Undefined if the kernel did not report it. */
   readonly space:
     | {
         readonly usedPercent?: number;
@@ -25,7 +25,7 @@ export interface DiskLook {
 
 export interface HostLook {
   readonly disks: readonly DiskLook[];
-  /** Undefined when there were too few left to find out. */
+  /** Undefined if too few file descriptors were left to count them. */
   readonly openFiles: number | undefined;
   readonly openFilesMax: number;
   readonly memory: { readonly availableMb: number; readonly totalMb: number } | undefined;
@@ -33,9 +33,9 @@ export interface HostLook {
   readonly log?: { readonly path: string; readonly reason: string } | undefined;
 }
 
-/** An image or a part of etcd's log can use up most of this. */
+/** A single image or etcd log segment can use most of this. */
 const freeMbMin = 256;
-/** Raft elects another leader after one second. Twice that is not reported at once on a busy machine. */
+/** Twice Raft's one-second election timeout, so that a merely busy machine is not reported. */
 const slowMs = 2_000;
 
 export function findHostProblems({ disks, openFiles, openFilesMax, memory, log }: HostLook): HostProblem[] {
@@ -71,7 +71,7 @@ export function lacksRoom(problems: readonly HostProblem[]): boolean {
   );
 }
 
-/** Old images go before the status warns at 85 %. */
+/** Unused images are removed before the status warning at 85%. */
 const fillingPercent = 80;
 
 export const isEngineDiskFilling = ({ disks }: HostLook): boolean =>

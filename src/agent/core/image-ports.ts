@@ -1,10 +1,10 @@
 /** The ports that an image says it listens on (`EXPOSE` of its Dockerfile). */
 import type { ExposedPort } from '../../model/service.ts';
 
-/** Some images name thousands. Nobody can mean them all. */
+/** Some images expose thousands of ports, far more than they use. */
 const maxPorts = 64;
 
-/** @param listed as engines write them: `80/tcp`, `53/udp`, `8000-8010/tcp`, `80` */
+/** @param listed ports in the engine's format: `80/tcp`, `53/udp`, `8000-8010/tcp` or `80` */
 export function imagePorts(listed: readonly string[]): ExposedPort[] {
   const ports = listed.flatMap((text) => {
     const [, first, last = first, protocol = 'tcp'] = /^(\d+)(?:-(\d+))?(?:\/(tcp|udp))?$/.exec(text) ?? [];

@@ -13,8 +13,8 @@ export class InputOffsets {
   readonly #received = new Map<string, number>();
 
   /**
-   * Moves the cursor past `data` and returns the bytes that are new. A writer's old connection may still deliver
-   * frames after its new one has opened. Undefined: the input would leave a gap, or there are too many writers.
+   * Advances the cursor past `data` and returns the new bytes. A writer's old connection may still deliver frames after
+   * its new one has opened. Returns undefined if the input would leave a gap or there are too many writers.
    */
   accept(cursor: InputCursor, data: Uint8Array): Uint8Array | undefined {
     const { writer, offset } = cursor;

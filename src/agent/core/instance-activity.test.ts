@@ -28,7 +28,7 @@ const retired = {
   actual: { ...assigned.actual, retire: { reason: 'scaled down', since: 0 } },
 } as AssignedLrp;
 
-/** Watched for 40 s; each output is one check that failed. */
+/** The health state after 40 s, with one failed check per output. */
 function health(purpose: 'checks' | 'readinessChecks', ...outputs: string[]): Health {
   const plan = { checks: [], readinessChecks: [], startTimeoutMs: 60_000, [purpose]: [check] };
   const begun = startHealth(plan, { startedAt: ago(40) }, ago(40));
@@ -192,7 +192,7 @@ test.each<Row>([
   expect(withSpans(activityText(told, now), now)).toBe(text);
 });
 
-test('what is long is clipped to what a server reads', () => {
+test("truncates long text to fit the server's schema", () => {
   const long = 'x'.repeat(10_000);
   const told = doing(
     {
@@ -208,7 +208,7 @@ test('what is long is clipped to what a server reads', () => {
   expect(activityText(told, now)).toContain('retrying now');
 });
 
-test('times are by the clock of the server, and small differences do not change them', () => {
+test("converts times to the server's clock, ignoring small skew", () => {
   const told = doing(at('image', 7));
   const said = activityText(told, now);
   expect(activityText(told, now + 1_900)).toBe(said);

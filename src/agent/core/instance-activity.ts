@@ -1,5 +1,6 @@
 /**
- * What this cell is doing with an instance now, for `skep why`. It uses the same data as the next step of the instance.
+ * Reports the cell's current activity for an instance, for `skep why`. Uses the same state that decides the instance's
+ * next step.
  */
 
 import { checkText } from '../../api/status/why-instance.ts';
@@ -25,15 +26,15 @@ export interface WorkerStep {
     | 'finishing'
     | 'stopping';
   readonly since: number;
-  /** Absent: the main container. */
+  /** Omitted for the main container. */
   readonly sidecar?: string | undefined;
   /** Which mount or dependency it is waiting for. */
   readonly reason?: string;
-  /** What it finishes. `count` is absent while an edge host does not tell. */
+  /** The requests being drained. `count` is omitted while an edge host is not reporting. */
   readonly requests?: { readonly waitMs: number; readonly count?: number | undefined };
 }
 
-/** Steps of one worker that failed one after the other. */
+/** A worker's consecutive step failures. */
 export interface FailureStreak {
   readonly reason: string;
   readonly againAt: number;
@@ -43,19 +44,19 @@ export interface FailureStreak {
 export interface ActivityView extends InstanceView {
   readonly deed: WorkerStep | undefined;
   readonly healthySince: number | undefined;
-  /** How many steps failed one after the other. */
+  /** The number of consecutive step failures. */
   readonly failures: number;
   readonly trouble: FailureStreak | undefined;
 }
 
-/** What else the answer depends on. */
+/** Cell-wide state that the report depends on. */
 export interface ActivitySurroundings {
   readonly cellId: string;
-  /** Why the container engine does not answer. Undefined while it does. */
+  /** Why the container engine is not responding, or undefined if it is healthy. */
   readonly engineAway: string | undefined;
-  /** The cell has listed the containers from before this agent. Until then it starts nothing. */
+  /** The cell has listed the containers that predate this agent. It starts nothing until then. */
   readonly hasListed: boolean;
-  /** The pull of the image, if there is one. Without `progress` the engine still checks whether it has the image. */
+  /** The image pull, if any. Without `progress`, the engine is still checking whether it has the image. */
   readonly pull: { readonly since: Millis; readonly progress: PullProgress | undefined } | undefined;
 }
 
@@ -64,7 +65,7 @@ type Phase = Pick<
   'phase' | 'since' | 'reason' | 'image' | 'progress' | 'checks' | 'nextAt'
 >;
 
-/** @param aheadMs the difference between the time of day and the monotonic clock */
+/** @param aheadMs the offset of the wall clock from the monotonic clock */
 export function activityOf(
   view: ActivityView,
   around: ActivitySurroundings,

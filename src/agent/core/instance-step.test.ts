@@ -1,4 +1,4 @@
-/** Diego's reconciliation table, as far as a cell of Skep has its rows. */
+/** Tests the rows of Diego's reconciliation table that apply to a Skep cell. */
 import { expect, test } from 'vitest';
 import { instanceContainer, instanceView } from '../../../test/kit/cells/instance-view.ts';
 import type { AssignedLrp } from '../../api/cells/cell-protocol.ts';
@@ -162,6 +162,6 @@ test.each<[string, Partial<InstanceView>, string | undefined]>([
   ['a retired one nobody looked for', { assigned: retired, looked: false }, undefined],
   ['a refused one', { assigned: claimed, ...running, refused: 'no' }, undefined],
   ['an unclaimed one', { ...running }, undefined],
-])('what is reported of %s', (_, change, method) => {
+])('chooses the report for %s', (_, change, method) => {
   expect(dueInstanceReport(instanceView(change), { address: 'h' })?.method).toBe(method);
 });

@@ -17,10 +17,10 @@ import { unrecordedHostname } from './hostname.ts';
 import { restartedText, wasRestarted } from './restarted.ts';
 import type { Parts } from './sidecars.ts';
 
-/** An instance that ended by itself or never ran, before the servers know it. */
+/** An instance that exited or failed to start, before the servers have recorded it. */
 export interface Crash {
   readonly reason: string;
-  /** The reason for programs. */
+  /** The machine-readable reason. */
   readonly cause?: CrashCause | undefined;
   /** By the monotonic clock. */
   readonly at: number;
@@ -35,28 +35,28 @@ export interface InstanceView extends Parts {
   readonly instanceGuid: string;
   readonly guid: string;
   readonly index: number;
-  /** Undefined: the servers do not assign it to this cell, or no longer do. */
+  /** Undefined if the instance is not, or no longer, assigned to this cell. */
   readonly assigned: AssignedLrp | undefined;
-  /** The last definition. Undefined for a container that was only found. */
+  /** The last known definition. Undefined for a container discovered without an assignment. */
   readonly desired: DesiredLrp | undefined;
   /** The engine has listed its containers since the cell first heard of this instance. */
   readonly looked: boolean;
-  /** This agent follows the steps of that container. Health checks begin when they are ready. */
+  /** Set while this agent runs the container's steps. Health checks start once the steps are ready. */
   readonly steps?:
     | { readonly containerId: string; readonly startedAt?: number | undefined; readonly isReady: boolean }
     | undefined;
   readonly crash: Crash | undefined;
-  /** Restarts by this cell alone, while no server answered. */
+  /** Restarts that the cell performed on its own while no server was reachable. */
   readonly localRestart: Pick<Crash, 'count' | 'reason' | 'cause'> | undefined;
   /** It did not end within this time after SIGTERM, so the engine killed it. */
   readonly killedAfterMs?: number | undefined;
-  /** Why the servers refuse this instance for good. */
+  /** Why the servers permanently rejected this instance. */
   readonly refused: string | undefined;
-  /** A majority of the servers said that it does not belong to this cell. */
+  /** A quorum confirmed that the instance does not belong to this cell. */
   readonly foreign: boolean;
   /** The servers know that it has ended. Nothing is started or reported for this instance guid again. */
   readonly ended: boolean;
-  /** The last `started` report that was answered, as JSON. */
+  /** The last acknowledged `started` report, as JSON. */
   readonly reported: string | undefined;
 }
 
@@ -72,9 +72,9 @@ export type InstanceStep =
       readonly graceMs: number;
       readonly because: string;
     }
-  /** The container has ended. `keep`: it ended by itself, so somebody may want its log. */
+  /** The container has ended. `keep` is set if it exited on its own, so that its log stays available. */
   | { readonly kind: 'remove'; readonly container: Container; readonly keep: boolean }
-  /** No assignment names it. Ask the servers, and leave it alone until they answer. */
+  /** The container is unassigned. Leave it alone until the servers confirm that. */
   | { readonly kind: 'confirm' }
   | { readonly kind: 'forget' }
   | { readonly kind: 'none'; readonly waitMs?: number | undefined };
@@ -91,7 +91,7 @@ export function nextInstanceStep(seen: InstanceView, now: number): InstanceStep 
   return nextWanted(seen, seen.assigned.actual);
 }
 
-/** Why the container must go. Undefined: it may stay. */
+/** Returns why the container must be removed, or undefined if it may stay. */
 export function whyUnwanted(seen: InstanceView): string | undefined {
   if (seen.refused !== undefined) return seen.refused;
   if (seen.assigned?.actual.retire !== undefined) return seen.assigned.actual.retire.reason;
@@ -106,8 +106,7 @@ function cleanUp(seen: InstanceView, because: string): InstanceStep {
 }
 
 /**
- * A container that has ended can be removed without asking. For a running one, or one that may start, the servers must
- * answer first.
+ * An exited container can be removed right away. One that is running or may start needs confirmation from the servers.
  */
 function nextUnassigned(seen: InstanceView): InstanceStep {
   if (seen.container === undefined) return { kind: 'forget' };
@@ -126,7 +125,7 @@ function nextCrashed(seen: InstanceView, crash: Crash, now: number): InstanceSte
   return seen.container === undefined ? { kind: 'launch' } : remove(seen.container, false);
 }
 
-/** When the cell restarts it by itself, if no server has answered. Undefined: never. */
+/** When the cell restarts the instance itself if no server responds, or undefined for never. */
 export function localRestartAt({ desired }: Pick<InstanceView, 'desired'>, crash: Crash): number | undefined {
   const waitMs = crash.isLast === true ? undefined : crashBackoffMs(crash.count, desired?.restart);
   return waitMs === undefined ? undefined : crash.at + Math.max(defaults.localRestartAfterMs, waitMs);
@@ -142,9 +141,9 @@ function nextWanted(seen: InstanceView, actual: ActualLrp): InstanceStep {
   }
   switch (container.state) {
     case 'created':
-      // Only a container that runs holds its devices, so another one may have them by now.
+      // Only a running container holds its devices, so another may have taken them.
       if (container.deviceIds !== undefined) return remove(container, false);
-      // Its mounts were checked for a start at that moment.
+      // Its mounts were validated only for the original start attempt.
       if ((seen.desired?.mounts ?? []).length > 0) return remove(container, false);
       return { kind: 'start', containerId: container.id };
     case 'exited':
@@ -163,7 +162,7 @@ function stop(seen: InstanceView, container: Container, because: string): Instan
   return { kind: 'stop', containerId: container.id, graceMs: graceOf(seen), because };
 }
 
-/** How long it gets to stop. A container that no server knows says it itself. */
+/** The stop grace period. Falls back to the container's label if there is no definition. */
 export function graceOf({ desired, container }: Pick<InstanceView, 'desired' | 'container'>): number {
   const defined = container?.identity.sidecar === undefined ? desired : undefined;
   return defined?.stopGraceMs ?? container?.identity.stopGraceMs ?? defaults.stopGraceMs;
@@ -247,7 +246,7 @@ function netInfoOf(
   };
 }
 
-/** Whether the record already says what the report would say. */
+/** Whether the record already matches the report. */
 function saysSo(actual: ActualLrp, params: CellRequestParams<'started'>): boolean {
   return (
     actual.state === 'RUNNING' &&
@@ -265,7 +264,7 @@ function saysSo(actual: ActualLrp, params: CellRequestParams<'started'>): boolea
 function sameNetInfo(a: NetInfo | undefined, b: NetInfo): boolean {
   if (a?.address !== b.address || a.instanceAddress !== b.instanceAddress) return false;
   if (a.outerAddress !== b.outerAddress) return false;
-  // A server of an older release does not keep the exposed ports. Then they are reported again.
+  // Older servers drop the exposed ports, which must then be reported again.
   const listed = ({ ports, exposed = [] }: NetInfo): string =>
     [
       ...ports,

@@ -1,4 +1,4 @@
-/** Engines whose containers are not the users of the host: rootless ones, and Docker with `userns-remap`. */
+/** Engines that run containers in a user namespace: rootless engines, and Docker with `userns-remap`. */
 import { SkepError } from '../../base/core/errors.ts';
 import {
   type Controller,
@@ -15,10 +15,10 @@ export interface Owner {
   readonly gid: number;
 }
 
-/** A part of the engine's answer to `/info`. */
+/** Part of the engine's `/info` response. */
 export interface IsolationInfo {
   readonly SecurityOptions?: readonly string[] | null;
-  /** Podman 4 says it only here. */
+  /** Podman 4 reports rootless mode only here. */
   readonly Rootless?: boolean;
   readonly DockerRootDir?: string;
   readonly CgroupVersion?: string;
@@ -28,7 +28,7 @@ export interface IsolationInfo {
   readonly PidsLimit?: boolean;
 }
 
-/** Only this answer of Podman says which limits work. Its `/info` does not look at what the user may do. */
+/** The only Podman endpoint that reports which limits work. Its `/info` ignores the user's permissions. */
 export const podmanInfoPath = '/v4.0.0/libpod/info';
 export interface PodmanInfo {
   readonly host?: { readonly cgroupControllers?: readonly string[] | null };
@@ -57,7 +57,10 @@ export function unlimitedOf(info: IsolationInfo, podman?: PodmanInfo): Controlle
   );
 }
 
-/** Undefined for most cells. An engine that has never answered may be rootless, so no volume may come meanwhile. */
+/**
+ * Undefined unless the cell is rootless. For a non-root agent, an engine that has not responded yet is assumed to be
+ * rootless, so no volumes are placed here.
+ */
 export const rootlessOf = (
   { isOrdinaryUser }: { readonly isOrdinaryUser?: boolean | undefined },
   engine: {
@@ -70,7 +73,7 @@ export const rootlessOf = (
     ? { unlimited: [...(engine.unlimited ?? controllers)] }
     : undefined;
 
-/** The auction knows this too, but a cell may have changed since. */
+/** The auction checks this too, but the cell may have changed since. */
 export function refuseRootNeeds(
   cellId: string,
   rootless: Rootless | undefined,
@@ -87,10 +90,12 @@ export function refuseRootNeeds(
   );
 }
 
-/** Only its name tells what a runtime is. */
+/** A runtime can only be identified by its name. */
 export const isGvisor = (runtime = ''): boolean => /runsc|gvisor/i.test(runtime);
 
-/** gVisor opens mounts as the remapped root. The directories above them hold secrets, so they stay closed to it. */
+/**
+ * gVisor opens mounts as the remapped root, which cannot access their parent directories because those hold secrets.
+ */
 export function refuseRemappedGvisor(
   cellId: string,
   root: Owner | undefined,
@@ -106,16 +111,16 @@ export function refuseRemappedGvisor(
 /** Docker gives containers this many ids, unless /etc/subuid has more. */
 export const remappedIds = 65_536;
 
-/** Whether containers know the owner of a directory. They see all others as `nobody`. */
+/** Whether the owner is in the remapped ID range. Containers see all other owners as `nobody`. */
 export const isRemapped = (owner: Owner, root: Owner): boolean =>
   owner.uid >= root.uid && owner.uid < root.uid + remappedIds;
 
-/** useradd gives subordinate ids from here on. */
+/** The first subordinate ID that useradd assigns. */
 const firstSubordinateId = 100_000;
 
 /**
- * An archive or a backup has the owners of the host that made it.
- * @param owner that of its top directory
+ * Warns about mismatched ownership, since an archive or backup keeps the IDs of its source host.
+ * @param owner the owner of its top-level directory
  */
 export function ownersWarning(owner: Owner, root: Owner | undefined): string | undefined {
   const belongs = `it is owned by ${ownerText(owner)}`;

@@ -1,4 +1,4 @@
-/** Makes the message that tells the servers what a cell uses now. */
+/** Builds the message that reports a cell's current usage to the servers. */
 
 import type { NamedMetrics } from '../../api/cells/metrics-message.ts';
 import type { HostMetrics } from '../../api/cells/usage-shapes.ts';
@@ -39,7 +39,7 @@ function tenths(value: number | undefined, unit = 1): number {
   return Number.isFinite(count) ? count : -1;
 }
 
-/** @param before undefined: there is only one reading, which says nothing about the CPU */
+/** @param before the previous reading. Without it, CPU usage is unknown */
 export function hostMetrics(before: HostReading | undefined, now: HostReading): HostMetrics {
   const share = (used: number, of: number): number | null =>
     of <= 0 ? null : Math.round((1_000 * used) / of) / 10;

@@ -21,7 +21,7 @@ export function parseCpu(stat: string): CpuTicks {
 
 export interface MemoryBytes {
   readonly total: number;
-  /** Without memory that the kernel can free. */
+  /** Excludes memory that the kernel can reclaim. */
   readonly used: number;
   readonly swapUsed: number;
 }
@@ -49,7 +49,9 @@ export interface NetworkBytes {
   readonly txBytes: number;
 }
 
-/** Interfaces whose traffic is already counted by another one: loopback, bridges and the ends of containers. */
+/**
+ * Interfaces to exclude, because their traffic is internal or counted elsewhere: loopback, bridges and container veths.
+ */
 const innerInterface = /^(lo|veth.*|docker\d+|docker_gwbridge|br-.*|virbr\d+|cni\d+|flannel.*|podman\d+)$/;
 
 /** /proc/net/dev of a container: everything but loopback. */
@@ -57,7 +59,7 @@ export function parseContainerNetwork(dev: string): NetworkBytes {
   return sumInterfaces(dev, (name) => name !== 'lo');
 }
 
-/** /proc/net/dev of a host: what goes in and out of it. */
+/** Parses a host's /proc/net/dev, counting only external traffic. */
 export function parseHostNetwork(dev: string): NetworkBytes {
   return sumInterfaces(dev, (name) => !innerInterface.test(name));
 }

@@ -1,4 +1,6 @@
-/** `docker restart` of a container with steps. Its first process then waits for steps that have run already. */
+/**
+ * Detects a `docker restart` of a container with steps, whose first process would wait for steps that have already run.
+ */
 
 interface Started {
   readonly startedAt?: number | undefined;

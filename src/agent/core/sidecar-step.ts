@@ -18,7 +18,7 @@ import {
 } from './instance-step.ts';
 import { containersIn, lrpOfPart, type PartView, startOrder, withSharedNetwork } from './sidecars.ts';
 
-/** `sidecar`: the one that the step is for. Absent: the main container. */
+/** `sidecar` is the step's target, or omitted for the main container. */
 export type PartStep = InstanceStep & { readonly sidecar?: string | undefined };
 
 const nothing: PartView = { container: undefined, hadContainer: false, health: undefined };
@@ -40,7 +40,7 @@ export function viewOfPart<V extends InstanceView>(seen: V, sidecar: string | un
 interface Member {
   readonly sidecar: Sidecar | undefined;
   readonly view: InstanceView;
-  /** It has done its work, and is not missed. */
+  /** The container has completed, so it is not expected to be running. */
   readonly isDone: boolean;
 }
 
@@ -49,7 +49,7 @@ function membersOf(seen: InstanceView): Member[] {
   return startOrder(seen.desired ?? {}).map((sidecar) => {
     const view = viewOfPart(seen, sidecar?.name);
     const { container } = view;
-    // Somebody may prune containers that have ended.
+    // Exited containers may have been pruned.
     const isDone =
       container === undefined
         ? hasRun && sidecar?.completes === 'must'
@@ -70,7 +70,7 @@ function waitsFor(own: Sidecar | undefined, earlier: Sidecar | undefined): boole
   return earlier === undefined ? own.after === 'healthy' : own.waitsFor?.includes(earlier.name) === true;
 }
 
-/** The one that stops next, or that is removed next. Podman removes no container whose network another one uses. */
+/** The next container to stop or remove. Podman cannot remove a container whose network another one uses. */
 function lastContainer(seen: InstanceView): Container | undefined {
   const all = containersIn(seen);
   return all.findLast(({ state }) => state === 'running') ?? all.at(-1);
@@ -100,14 +100,14 @@ function nextWanted(members: readonly Member[], now: number): PartStep {
     const isStart = step.kind === 'launch' || step.kind === 'start';
     return isStart && !mayStart ? { kind: 'none' } : { ...step, sidecar: sidecar?.name };
   });
-  // The others may have ended because the first one did.
+  // Report the earliest crash, which may have caused the others.
   const endOf = (step: PartStep): number =>
     (step.kind === 'crash' ? step.container?.finishedAt : undefined) ?? Number.MAX_VALUE;
   const [crash] = steps.filter(({ kind }) => kind === 'crash').sort((a, b) => endOf(a) - endOf(b));
   return crash ?? steps.find(({ kind }) => kind !== 'none') ?? { kind: 'none' };
 }
 
-/** The sidecar that the instance waits for. Undefined: the main container, or nothing. */
+/** The sidecar that the instance is waiting for, if any. */
 export function awaitedSidecar(seen: InstanceView): string | undefined {
   if (!hasSidecars(seen) || isEnding(seen)) return undefined;
   const members = membersOf(seen);
@@ -136,7 +136,8 @@ export function duePartsReport(
   );
   const due = dueInstanceReport(whole, host, exposed, imageFolders, ended);
   if (due?.method !== 'crashed' || last?.state !== 'running') return due;
-  // Its replacement must not start while it has its ports and volumes. Until then, clients turn away from it.
+  // The replacement must not start while this instance holds its ports and volumes. Until then, only mark it as
+  // unroutable.
   const { state, routable, netInfo, containerId } = seen.assigned?.actual ?? {};
   if (state !== 'RUNNING' || routable !== true || netInfo === undefined || containerId === undefined)
     return undefined;

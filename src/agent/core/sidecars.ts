@@ -12,17 +12,17 @@ import type { Health } from './health.ts';
 /** What the cell knows about one container of an instance. */
 export interface PartView {
   readonly container: Container | undefined;
-  /** It had a container. If there is none now, somebody removed it. */
+  /** A container existed at some point. If it is missing now, it was removed. */
   readonly hadContainer: boolean;
   readonly health: Health | undefined;
 }
 
-/** The main container, and by their names the sidecars that the cell has seen. */
+/** The main container, and the known sidecars by name. */
 export interface Parts extends PartView {
   readonly sidecars?: ReadonlyMap<string, PartView> | undefined;
 }
 
-/** Undefined stands for the main container. */
+/** The containers in start order, with undefined for the main container. */
 export const startOrder = ({ sidecars = [] }: Pick<DesiredLrp, 'sidecars'>): (Sidecar | undefined)[] => [
   ...sidecars.filter(({ after }) => after === undefined),
   undefined,
@@ -37,7 +37,7 @@ export function lrpOfPart(lrp: DesiredLrp, sidecar: string | undefined): Desired
 
 export const byTurn = (a: Container, b: Container): number => (a.identity.turn ?? 0) - (b.identity.turn ?? 0);
 
-/** Those that exist, in the order of their starts. */
+/** The existing containers, in start order. */
 export function containersIn(parts: Parts): Container[] {
   return [parts, ...(parts.sidecars?.values() ?? [])]
     .flatMap(({ container }) => container ?? [])
@@ -48,7 +48,7 @@ export function containersIn(parts: Parts): Container[] {
 export const networkOwner = (parts: Parts): Container | undefined =>
   parts.sidecars?.size ? containersIn(parts)[0] : parts.container;
 
-/** The container with the address at which it answers. */
+/** Returns the container with the network details of the instance's network owner. */
 export function withSharedNetwork(container: Container, parts: Parts): Container {
   const owner = networkOwner(parts);
   if (owner === undefined || owner.id === container.id) return container;

@@ -6,7 +6,7 @@ import { capacityOf } from './capacity.ts';
 import { lrpEnvironment } from './container-spec.ts';
 import { exitReason, withLastLines } from './exit-reason.ts';
 
-test('[diego 205] capacity is the host’s less a tenth, and at least 256 MiB', () => {
+test('[diego 205] capacity reserves 10% of the host, and at least 256 MiB of memory', () => {
   expect(capacityOf({ memoryMb: 16_000, diskMb: 1_000 }, {})).toEqual({
     memoryMb: 14_400,
     diskMb: 900,
@@ -16,13 +16,13 @@ test('[diego 205] capacity is the host’s less a tenth, and at least 256 MiB', 
   expect(capacityOf({ memoryMb: 100, diskMb: 1_000 }, {}).memoryMb).toBe(0);
 });
 
-test('what the operator sets is taken as it is', () => {
+test('uses capacity overrides unchanged', () => {
   const settings = { memoryMb: 99_999, diskMb: 5, containers: 3 };
   expect(capacityOf({ memoryMb: 16_000, diskMb: 1_000 }, settings)).toEqual(settings);
   expect(capacityOf({ memoryMb: 16_000, diskMb: 1_000 }, { reserveMemoryMb: 1_000 }).memoryMb).toBe(15_000);
 });
 
-test('ports are free ones of the range, wherever the search begins', () => {
+test('picks free ports within the range from any starting point', () => {
   const range = { from: 100, to: 104 };
   for (let seed = 0; seed < 50; seed++) {
     const ports = pickPorts(range, 3, new Set([101, 103]), seededRng(seed));
@@ -32,7 +32,7 @@ test('ports are free ones of the range, wherever the search begins', () => {
   expect(pickPorts(range, 0, new Set(), seededRng(1))).toEqual([]);
 });
 
-test('[diego 8] a later variable wins, and ours come last', () => {
+test("[diego 8] later variables win, and Skep's override the workload's", () => {
   const env = [
     { name: 'A', value: '1' },
     { name: 'A', value: '2' },
@@ -43,12 +43,12 @@ test('[diego 8] a later variable wins, and ours come last', () => {
   expect(names).toMatchObject({ A: '2', INSTANCE_INDEX: '3', CF_INSTANCE_ADDR: '', CF_INSTANCE_PORTS: '[]' });
 });
 
-test('[diego 210] an exit is told by its status', () => {
+test('[diego 210] the exit reason includes the status', () => {
   expect(exitReason({ exitCode: 1, oomKilled: false })).toBe('Exited with status 1');
   expect(exitReason({ exitCode: 137, oomKilled: true })).toBe('Exited with status 137 (out of memory)');
 });
 
-test('the last lines are few and short', () => {
+test('limits the number and length of the last output lines', () => {
   expect(withLastLines('why', [])).toBe('why');
   expect(withLastLines('why', ['', 'a ', ' '])).toBe('why; last output: a');
   expect(withLastLines('why', ['1', '2', '3', '4', '5', '6'])).toBe('why; last output: 2 | 3 | 4 | 5 | 6');

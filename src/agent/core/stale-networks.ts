@@ -1,4 +1,4 @@
-/** The LRPs whose containers were made for a network that this host no longer has. Only a restart mends them. */
+/** Finds LRPs whose containers were created for an outdated host network configuration. Only a restart fixes them. */
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { HostProblem } from '../../model/host-problem.ts';
 import type { Container } from './container.ts';
@@ -8,10 +8,10 @@ interface Instance {
   readonly lrp: DesiredLrp;
 }
 
-/** A presence has room for 32 troubles of all kinds. */
+/** A presence record holds at most 32 problems in total. */
 const listedMax = 12;
 
-/** @param address that of the host now */
+/** @param address the host's current address */
 export function staleNetworks(instances: readonly Instance[], address: string): HostProblem[] {
   const listed = (code: string, isStale: (instance: Instance) => boolean) =>
     [...new Set(instances.filter(isStale).map(({ lrp }) => lrp.guid))]

@@ -1,4 +1,4 @@
-/** The error when a container cannot be created or started. It has the cause for programs beside the sentence. */
+/** The error for a container that cannot be created or started. Carries a structured cause along with the message. */
 import { type ErrorCode, type ErrorDetails, messageOf, SkepError } from '../../base/core/errors.ts';
 import type { KnownCause } from '../../model/crash-cause.ts';
 import type { Hide } from './hide-secrets.ts';
@@ -16,7 +16,7 @@ export function causeOf(error: unknown): KnownCause {
   return error instanceof StartError ? error.crashCause : { code: 'refused', said: messageOf(error) };
 }
 
-/** The same error, fit for records, logs and viewers. */
+/** Returns a redacted copy of the error that is safe for records, logs and viewers. */
 export function hiddenError(error: unknown, hide: Hide): StartError {
   const cause = causeOf(error);
   const { code = 'Internal', hint } = error instanceof SkepError ? error : {};

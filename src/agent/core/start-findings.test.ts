@@ -1,4 +1,4 @@
-/** What a crash reason says of a container that never became healthy; tables as Linux writes them. */
+/** Tests the crash details for a container that never became healthy, using Linux's socket table format. */
 import { expect, test } from 'vitest';
 import type { Container } from './container.ts';
 import { parseListening, withFindings } from './start-findings.ts';
@@ -8,7 +8,7 @@ const header =
 const rest = '00000000:00000000 00:00000000 00000000     0        0 8140432 1 0000000000000000 100 0 0 10 0';
 const row = (local: string, state: string): string => `   0: ${local} 00000000:0000 ${state} ${rest}`;
 
-test('only what listens counts, each once, by port; loopback alone is said', () => {
+test('lists each listening socket once, sorted by port, and marks loopback addresses', () => {
   const v4 = [header, row('00000000:1F90', '0A'), row('0100007F:0BB8', '0A'), row('050011AC:1F90', '01')];
   const any = '00000000000000000000000000000000';
   const v6 = [header, row(`${any}:1F90`, '0A'), row(`${any.slice(0, -8)}01000000:0050`, '0A')];
@@ -16,7 +16,7 @@ test('only what listens counts, each once, by port; loopback alone is said', () 
   expect(parseListening(`${header}\n`, '')).toEqual([]);
 });
 
-test('says what the process does and where it listens', () => {
+test('reports the process state and listening ports', () => {
   const container = { pid: 17, ipAddress: '172.17.0.5' } as Container;
   const told = (state: string, listens: string[]): string =>
     withFindings('never', container, { name: 'httpd', state, listens });

@@ -1,6 +1,6 @@
 /**
- * Adds to the crash reason of an instance that never became healthy what was found in its container: whether its
- * process runs, what it does, and where it listens.
+ * Adds diagnostics to the crash reason of an instance that never became healthy: whether its process exists, its state
+ * and its listening ports.
  */
 import type { Container } from './container.ts';
 
@@ -8,7 +8,7 @@ import type { Container } from './container.ts';
 export interface SeenProcess {
   /** The name of the program, at most 15 characters. Its arguments are not read, because they may contain secrets. */
   readonly name: string;
-  /** The letter of the kernel; see proc_pid_stat(5). */
+  /** The kernel's state letter; see proc_pid_stat(5). */
   readonly state: string;
   /** The TCP ports on which something listens in the container: `8080`, or `127.0.0.1:8080` for loopback only. */
   readonly listens: readonly string[];

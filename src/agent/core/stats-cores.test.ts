@@ -1,4 +1,4 @@
-/** Files as kernels write them, of control groups 1 and 2 and of hosts. */
+/** Tests parsing of cgroup v1, cgroup v2 and /proc files. */
 import { describe, expect, test } from 'vitest';
 import { cgroupDirectories, parseCgroupMounts, parseCgroupPaths } from './cgroup-directories.ts';
 import { parseIoStat, parseLimit, parseServiceBytes, parseStackedMajors, parseStat } from './cgroup-files.ts';
@@ -26,8 +26,8 @@ const folders = (mounts: string, paths: string) =>
   cgroupDirectories(parseCgroupMounts(mounts), parseCgroupPaths(paths));
 const id = '3f2a';
 
-describe('where control groups lie', () => {
-  test('version 1, cgroupfs driver, with each controller in a hierarchy of its own', () => {
+describe('cgroupDirectories', () => {
+  test('cgroup v1 with the cgroupfs driver and a hierarchy per controller', () => {
     const paths = `12:pids:/docker/${id}\n9:blkio:/docker/${id}\n5:memory:/docker/${id}\n4:cpu,cpuacct:/docker/${id}\n1:name=systemd:/docker/${id}\n0::/system.slice/containerd.service\n`;
     expect(folders(mountsV1, paths)).toEqual({
       version: 1,
@@ -40,7 +40,7 @@ describe('where control groups lie', () => {
   test.each([
     ['cgroupfs', `/docker/${id}`],
     ['systemd', `/system.slice/docker-${id}.scope`],
-  ])('version 2, %s driver', (_driver, path) => {
+  ])('cgroup v2 with the %s driver', (_driver, path) => {
     const folder = `/sys/fs/cgroup${path}`;
     expect(folders(mountsV2, `0::${path}\n`)).toEqual({
       version: 2,
@@ -50,14 +50,14 @@ describe('where control groups lie', () => {
       pids: folder,
     });
   });
-  test('a controller that is missing is told from one that is there', () => {
+  test('returns undefined for a missing controller', () => {
     expect(folders(mountsV1, `5:memory:/docker/${id}\n`)).toMatchObject({
       memory: `/sys/fs/cgroup/memory/docker/${id}`,
       cpu: undefined,
       pids: undefined,
     });
   });
-  test('only a part of the hierarchy is mounted, and a blank in the path', () => {
+  test('handles a partially mounted hierarchy and a space in the path', () => {
     const part = '36 31 0:31 /docker /sys/fs/my\\040cgroups rw - cgroup cgroup rw,memory';
     expect(folders(part, `5:memory:/docker/${id}\n`)?.memory).toBe(`/sys/fs/my cgroups/${id}`);
   });
@@ -70,16 +70,16 @@ describe('where control groups lie', () => {
   });
 });
 
-describe('files of control groups', () => {
+describe('cgroup files', () => {
   test.each([
     ['max\n', undefined],
     ['9223372036854771712\n', undefined],
     ['134217728\n', 134_217_728],
     ['', undefined],
-  ])('a limit of %j is %j', (text, limit) => {
+  ])('parses the limit %j as %j', (text, limit) => {
     expect(parseLimit(text)).toBe(limit);
   });
-  test('values of stat files are found by their whole name', () => {
+  test('matches stat keys by their full name', () => {
     const stat = 'cache 5\ninactive_file 100\nactive_file 200\ntotal_inactive_file 300\n';
     expect(parseStat(stat, 'inactive_file')).toBe(100);
     expect(parseStat(stat, 'total_inactive_file')).toBe(300);
@@ -87,7 +87,7 @@ describe('files of control groups', () => {
     expect(parseStat(stat, 'file')).toBeUndefined();
     expect(parseStat('usage_usec 1234\nuser_usec 1000', 'usage_usec')).toBe(1_234);
   });
-  test('bytes of disks, without those that lie on others: which these are differs from host to host', () => {
+  test("sums disk I/O, excluding each host's stacked devices", () => {
     const devices = (mapper: number, disk: number) =>
       `Character devices:\n  7 vcs\n\nBlock devices:\n  7 loop\n  8 sd\n  9 md\n${disk} virtblk\n${mapper} device-mapper\n`;
     const stacked = parseStackedMajors(devices(253, 254));
@@ -102,13 +102,13 @@ describe('files of control groups', () => {
   });
 });
 
-describe('files of a host', () => {
-  test('processor time: guests are counted in user already', () => {
+describe('/proc files', () => {
+  test('does not count guest CPU time twice', () => {
     const stat =
       'cpu  100 10 50 800 40 5 5 20 60 0\ncpu0 50 5 25 400 20 2 3 10 30 0\ncpu1 50 5 25 400 20 3 2 10 30 0\nintr 5\n';
     expect(parseCpu(stat)).toEqual({ busy: 190, total: 1_030, cores: 2 });
   });
-  test('memory and load', () => {
+  test('parses memory and load', () => {
     const meminfo =
       'MemTotal:       1000 kB\nMemFree: 100 kB\nMemAvailable:    600 kB\nSwapTotal: 50 kB\nSwapFree: 20 kB\n';
     expect(parseMemory(meminfo)).toEqual({ total: 1_024_000, used: 409_600, swapUsed: 30_720 });
@@ -120,11 +120,11 @@ describe('files of a host', () => {
   eth0:   20000     200    0    0    0     0          0         0    30000     300    0    0    0     0       0          0
 veth1f2:    500      5    0    0    0     0          0         0      600       6    0    0    0     0       0          0
 docker0:   7000     70    0    0    0     0          0         0     8000      80    0    0    0     0       0          0`;
-  test('network: of a container all but loopback, of a host what leaves it', () => {
+  test('counts all non-loopback traffic for a container, and only external traffic for a host', () => {
     expect(parseContainerNetwork(dev)).toEqual({ rxBytes: 27_500, txBytes: 38_600 });
     expect(parseHostNetwork(dev)).toEqual({ rxBytes: 20_000, txBytes: 30_000 });
   });
-  test('disks, without partitions and what lies on them', () => {
+  test('counts whole disks, excluding partitions and stacked devices', () => {
     const disks = `   8       0 sda 100 5 2000 50 200 5 4000 60 0 90 110
    8       1 sda1 90 5 1900 50 190 5 3900 60 0 90 110
  259       0 nvme0n1 1 0 10 0 1 0 20 0 0 0 0
@@ -162,14 +162,14 @@ describe('rates', () => {
       diskWriteBytesPerS: 200,
     });
   });
-  test('counters that went back began anew', () => {
+  test('reports a rate of 0 for a counter that was reset', () => {
     const after = { ...container, at: 2_000, cpuMs: 0, rxBytes: 0 };
     expect(containerSample({ name: 'x', instanceGuid: 'g' }, container, after)).toMatchObject({
       cpuPercent: 0,
       rxBytesPerS: 0,
     });
   });
-  test('a host is measured in all of its cores together', () => {
+  test('measures host CPU across all cores', () => {
     const host: HostReading = {
       at: 0,
       cpu: {

@@ -32,7 +32,7 @@ export interface HostReading {
   readonly writtenBytes: number;
   readonly diskBytes: number;
   readonly diskUsedBytes: number;
-  /** Of the disks that hold containers, volumes and the agent's data. */
+  /** The highest usage among the disks that hold containers, volumes and the agent's data. */
   readonly fullestDiskPercent?: number;
   readonly fullestDisk?: HostMetrics['fullestDisk'];
   readonly problem: string;
@@ -76,7 +76,7 @@ export function hostSample(before: HostReading, after: HostReading): HostSample 
   };
 }
 
-/** A counter that went down has started again. Nothing is known about the time in between. */
+/** A counter that decreased was reset, so its rate is reported as 0. */
 function perSecond(beforeAt: number, afterAt: number): (before: number, after: number) => number {
   const seconds = Math.max(1, afterAt - beforeAt) / 1_000;
   return (before, after) => Math.round(Math.max(0, after - before) / seconds);

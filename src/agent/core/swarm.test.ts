@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { isInSwarm, steadyMb, takenBesideSwarm } from './swarm.ts';
 
-test('the figure is never too low, and stays while the use wavers', () => {
+test('steadyMb rounds up and ignores small decreases', () => {
   let last = 0;
   const metrics = [1, 130, 120, 135, 125, 60, 2_000, 1_850, 1_000, 0].map((mb) => {
     last = steadyMb(mb * 2 ** 20, last);
@@ -10,12 +10,12 @@ test('the figure is never too low, and stays while the use wavers', () => {
   expect(metrics).toEqual([64, 192, 192, 192, 192, 64, 2_048, 2_048, 1_024, 0]);
 });
 
-test('a locked node is in a Swarm, and an engine that does not know Swarm is not', () => {
+test('active, locked and pending nodes are in a Swarm, and others are not', () => {
   const states = ['active', 'locked', 'pending', 'inactive', '', undefined];
   expect(states.filter(isInSwarm)).toEqual(['active', 'locked', 'pending']);
 });
 
-test('a port of Swarm has the name of its service, and others that of their program', () => {
+test('attributes Swarm ports to their service, and other ports to their program', () => {
   const tcp = (port: number) => ({ port, protocol: 'tcp' as const });
   const swarm = [
     { ...tcp(80), service: 'web' },

@@ -1,4 +1,4 @@
-/** What Docker Swarm takes of a host that it shares with Skep. */
+/** The resources that Docker Swarm uses on a host shared with Skep. */
 import type { ListenersAnswer, WantedPort } from '../../api/networking/listener-shapes.ts';
 
 export interface SwarmPort {
@@ -8,20 +8,20 @@ export interface SwarmPort {
 }
 
 /**
- * A node that is locked, joins or has an error is a member too.
- * @param state `LocalNodeState` of the engine
+ * A node that is locked, joining or in an error state is still a member.
+ * @param state the engine's `LocalNodeState`
  */
 export const isInSwarm = (state: string | undefined): boolean => Boolean(state) && state !== 'inactive';
 
 const stepMb = 64;
 
-/** Rounds up, and follows downwards only in larger steps, because each new figure is a write to the store. */
+/** Rounds up and ignores small decreases, because each new value causes a write to the store. */
 export function steadyMb(bytes: number, lastMb: number): number {
   const mb = Math.ceil(bytes / 2 ** 20 / stepMb) * stepMb;
   return mb > 0 && mb < lastMb && lastMb - mb <= Math.max(stepMb, lastMb / 10) ? lastMb : mb;
 }
 
-/** Swarm comes first, because the program that listens for it is only Docker. */
+/** Prefers the Swarm service's name, because the listening process is just Docker. */
 export function takenBesideSwarm(
   wanted: readonly WantedPort[],
   swarm: readonly SwarmPort[],

@@ -1,4 +1,4 @@
-/** A task runs at most once: what each state of an attempt leads to. */
+/** Tests the next step for each state of a task attempt. A task runs at most once. */
 import { expect, test } from 'vitest';
 import type { Task } from '../../model/task.ts';
 import type { Container } from './container.ts';
@@ -113,6 +113,6 @@ test.each<[string, Partial<TaskView>, string | undefined]>([
   ['a recorded outcome', { granted: true, outcome: { failed: false }, recorded: true }, undefined],
   ['a refused one', { refused: true }, undefined],
   ['one that is gone', gone, undefined],
-])('what is reported of %s', (_, change, method) => {
+])('chooses the report for %s', (_, change, method) => {
   expect(dueTaskReport(view(change))?.method).toBe(method);
 });

@@ -20,7 +20,7 @@ export interface TaskView {
   readonly attempt: string;
   /** This process began the attempt. Otherwise it was found in a record or a container. */
   readonly own: boolean;
-  /** Undefined: the servers do not assign it to this cell, or no longer do. */
+  /** Undefined if the task is not, or no longer, assigned to this cell. */
   readonly assigned: Task | undefined;
   /** The servers have stored PENDING → RUNNING for this attempt. */
   readonly granted: boolean;
@@ -33,20 +33,20 @@ export interface TaskView {
   readonly launched: boolean;
   /** The engine was asked to start the container. From then on the task may have run. */
   readonly started: boolean;
-  /** What the engine said when it did not confirm the start. */
+  /** The engine's error, if it did not confirm the start. */
   readonly startError?: string | undefined;
   readonly outcome: TaskOutcome | undefined;
   /** Why it failed before its process started. Another cell may try it. */
   readonly rejection: string | undefined;
-  /** The same for programs. */
+  /** The structured form of `rejection`. */
   readonly crashCause?: CrashCause | undefined;
   /** The servers know the result. */
   readonly recorded: boolean;
-  /** A majority of the servers said that it does not belong to this cell. */
+  /** A quorum confirmed that the attempt does not belong to this cell. */
   readonly foreign: boolean;
-  /** It has ended, and the servers keep its record. So its container stays too, for its log. */
+  /** The task has ended but the servers retain its record, so its container is kept for its log. */
   readonly isKept: boolean;
-  /** This agent carries out the steps of its container, which it saw so. */
+  /** The container as it was when this agent started running its steps. */
   readonly followed?: Container | undefined;
   /** It is interactive, and its client has disconnected. */
   readonly isLeft?: boolean | undefined;
@@ -80,14 +80,14 @@ const unstarted: TaskStep = {
 };
 
 export const leftReason = 'its client disconnected';
-/** A shell ignores SIGTERM, and nobody can type into it any more. */
+/** Short, because a shell ignores SIGTERM and can no longer receive input. */
 const leftGraceMs = 2_000;
 
 /** The connection of a client does not outlive the agent. */
 export const hasLostClient = ({ assigned, own, isLeft }: TaskView): boolean =>
   assigned?.interactive === true && (!own || isLeft === true);
 
-/** @param now the time of day, because the engine reports ends in it */
+/** @param now wall-clock time, to compare with the engine's exit times */
 export function nextTaskStep(seen: TaskView, now: Millis): TaskStep {
   if (seen.assigned === undefined || seen.recorded || seen.refused) return nextUnassigned(seen, now);
   if (seen.outcome !== undefined || seen.rejection !== undefined) return none;
@@ -148,7 +148,7 @@ export function dueTaskReport(seen: TaskView): TaskReport | undefined {
   const { assigned, attempt, outcome, rejection } = seen;
   if (assigned === undefined || seen.recorded || seen.refused) return undefined;
   const { guid } = assigned;
-  // Its client has the reason already, and would not follow it to another cell.
+  // Fail instead of rescheduling: the client already has the error and would not follow the task to another cell.
   if (rejection !== undefined && assigned.interactive === true) {
     const failure = { failed: true, failureReason: rejection, crashCause: seen.crashCause };
     return { method: 'completeTask', params: { guid, ...failure } };

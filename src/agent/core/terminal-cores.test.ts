@@ -18,7 +18,7 @@ test.each([
   ['\u001b(B', ''],
   ['\u001b[3\u001b[4', '\u001b[4'],
   ['\u001b[3\u0018 text', ''],
-])('the tail of %j is %j, however it is split', (text, tail) => {
+])('the unfinished tail of %j is %j, regardless of chunking', (text, tail) => {
   const whole = new TerminalTail();
   whole.push(bytes(text));
   const bytewise = new TerminalTail();
@@ -26,7 +26,7 @@ test.each([
   for (const each of [whole, bytewise]) expect(new TextDecoder().decode(each.bytes)).toBe(tail);
 });
 
-test('half a character is kept until its end comes', () => {
+test('keeps a partial UTF-8 character until it is complete', () => {
   const tail = new TerminalTail();
   const bee = bytes('🐝');
   tail.push(bee.slice(0, 3));
@@ -35,7 +35,7 @@ test('half a character is kept until its end comes', () => {
   expect(tail.bytes).toHaveLength(0);
 });
 
-test('a string without an end is not kept for ever', () => {
+test('bounds the size of an unterminated string sequence', () => {
   const tail = new TerminalTail();
   tail.push(bytes('\u001b]2;'));
   for (let i = 0; i < 20; i++) tail.push(bytes('x'.repeat(10_000)));
@@ -55,16 +55,16 @@ test.each([
   ['ls\r', false],
   ['\u001b[24;80Rls', false],
   ['\u001b[<0;3;4M', false],
-])('%j is an answer of a terminal: %j', (input, expected) => {
+])('%j is a terminal report: %j', (input, expected) => {
   expect(isTerminalReport(bytes(input))).toBe(expected);
 });
 
-test('a title steers no terminal and is not endless', () => {
+test('strips control characters from a title and truncates it', () => {
   expect(plainTitle('vi\u001b[31m \u202enotes\u009b1m\u0007')).toBe('vi[31m notes1m');
   expect(Array.from(plainTitle('🐝'.repeat(1_000)))).toHaveLength(200);
 });
 
-test('a login shell is looked for under its usual names, a command is itself', () => {
+test('tries common shells for a login, and runs a given command as is', () => {
   expect(consoleTries(['top', '-b'])).toEqual([['top', '-b']]);
   expect(onceSized(['top', '-b']).slice(-2)).toEqual(['top', '-b']);
   expect(consoleTries([]).every(([first]) => ['sh', 'bash', 'ash', 'busybox'].includes(first ?? ''))).toBe(

@@ -3,7 +3,8 @@ const reportMaxBytes = 4_096;
 
 const reports = new RegExp(
   [
-    // Questions about the terminal itself (DA), the cursor (CPR), its state (DSR), its modes (DECRPM) and window sizes.
+    // Replies to queries for device attributes (DA), cursor position (CPR), status (DSR), modes (DECRPM) and window
+    // size.
     '\\u001b\\[[?>=]?[0-9;]*[cRnt]',
     '\\u001b\\[\\??[0-9;]*\\$y',
     // Colours (OSC), settings and names (DCS).
@@ -16,8 +17,8 @@ const reports = new RegExp(
 );
 
 /**
- * Whether this input contains only answers that a terminal gives by itself. Several terminals may show one console, but
- * only one of them may answer a question of the program.
+ * Whether the input consists only of automatic terminal replies. Several terminals may show one console, but only one
+ * may answer the program's queries.
  */
 export function isTerminalReport(input: Uint8Array): boolean {
   if (input[0] !== 0x1b || input.length > reportMaxBytes) return false;
@@ -40,7 +41,7 @@ export function plainTitle(title: string): string {
 
 type State = 'ground' | 'escape' | 'csi' | 'string' | 'character';
 
-/** A longer string, such as a picture, is given up. A new client then sees its end as text. */
+/** Longer sequences, such as images, are dropped. A new client then sees their remainder as text. */
 const tailMaxBytes = 65_536;
 
 const esc = 0x1b;
@@ -57,13 +58,13 @@ export class TerminalTail {
   #missing = 0;
   #open: Uint8Array = new Uint8Array(0);
 
-  /** The unfinished sequence or character. Empty: there is none. */
+  /** The unfinished sequence or character. Empty if there is none. */
   get bytes(): Uint8Array {
     return this.#open;
   }
 
   push(chunk: Uint8Array): void {
-    /** Where the unfinished sequence began. -1: before this chunk. */
+    /** The start of the unfinished sequence, or -1 if it began before this chunk. */
     let start = -1;
     for (let i = 0; i < chunk.length; i++) {
       const byte = chunk[i] ?? 0;

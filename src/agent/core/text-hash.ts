@@ -1,4 +1,6 @@
-/** Hashes that fit into a number, so that millions of them are cheap. They find mistakes, and need not resist an attack. */
+/**
+ * Hashes that fit in a number, so millions of them are cheap. They detect accidental changes and are not cryptographic.
+ */
 
 const range = 2 ** 52;
 
@@ -16,5 +18,5 @@ export function textHash(text: string): number {
 
 export const sumOf = (a: number, b: number): number => (a + b) % range;
 
-/** A hash of texts in any order. It begins with 0. */
+/** Adds a string to an order-independent hash. Start with 0. */
 export const withText = (sum: number, text: string): number => sumOf(sum, textHash(text));

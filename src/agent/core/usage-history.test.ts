@@ -1,11 +1,11 @@
-/** What a cell keeps of its containers, and what it answers. */
+/** Tests the usage history that a cell keeps for its containers. */
 import { expect, test } from 'vitest';
 import { usageEveryMs, usageRowsMax, usageValuesMax } from '../../api/cells/usage-shapes.ts';
 import { type Measured, UsageHistory } from './usage-history.ts';
 
 const mb = 1_048_576;
 
-/** A container that has used so much CPU time so far. */
+/** A reading for a container that has used `cpuMs` of CPU time so far. */
 function container(instanceGuid: string, at: number, cpuMs: number, memoryMb = 10): Measured {
   const reading = { at, cpuMs, memoryBytes: memoryMb * mb, memoryLimitBytes: 64 * mb };
   return { name: instanceGuid.replace(/-.*/, ''), instanceGuid, startedAt: undefined, reading };
@@ -14,7 +14,7 @@ function container(instanceGuid: string, at: number, cpuMs: number, memoryMb = 1
 const rounds = (count: number): number[] =>
   Array.from({ length: count }, (_, round) => 1_000 + round * usageEveryMs);
 
-test('the first reading gives the memory, and the second one the CPU since then', () => {
+test('reports memory from the first reading, and CPU from the second', () => {
   const history = new UsageHistory();
   history.add(0, [container('a', 0, 500_000)]);
   history.add(usageEveryMs, [container('a', usageEveryMs, 500_000 + usageEveryMs / 2, 20.26)]);
@@ -25,14 +25,14 @@ test('the first reading gives the memory, and the second one the CPU since then'
   });
 });
 
-test('a container that has just begun shows its CPU since its start', () => {
+test("reports a new container's CPU usage since its start", () => {
   const history = new UsageHistory();
   const begun = { ...container('a', 5_000, 2_000), startedAt: 1_000 };
   history.add(5_000, [begun]);
   expect(history.kept(['a'], 5_000).kept[0]?.cpuPercent).toEqual([50]);
 });
 
-test('fifteen minutes are kept, and no more', () => {
+test('retains only the last 15 minutes', () => {
   const history = new UsageHistory();
   for (const [round, at] of rounds(usageValuesMax + 7).entries()) {
     history.add(at, [container('a', at, 0, round)]);
@@ -42,7 +42,7 @@ test('fifteen minutes are kept, and no more', () => {
   expect(row?.cpuPercent).toHaveLength(usageValuesMax);
 });
 
-test('rounds that the host has slept through are empty', () => {
+test('leaves missed rounds empty', () => {
   const history = new UsageHistory();
   history.add(0, [container('a', 0, 0)]);
   history.add(4 * usageEveryMs, [container('a', 4 * usageEveryMs, usageEveryMs)]);
@@ -53,7 +53,7 @@ test('rounds that the host has slept through are empty', () => {
   expect(history.kept(undefined, 0).kept[0]?.memoryMb).toEqual([10]);
 });
 
-test('after a crash, the new container goes on with the values of the old one', () => {
+test("after a crash, the new container inherits the old one's history", () => {
   const history = new UsageHistory();
   const [first = 0, second = 0, third = 0] = rounds(3);
   history.add(first, [container('web/0-old', first, 9_000, 60)]);
@@ -64,7 +64,7 @@ test('after a crash, the new container goes on with the values of the old one', 
   expect(kept[0]?.cpuPercent).toEqual([null, null, 0]);
 });
 
-test('two containers of one name that run together have their own values', () => {
+test('tracks concurrent containers with the same name separately', () => {
   const history = new UsageHistory();
   for (const at of rounds(2)) {
     history.add(at, [container('web/0-old', at, 0, 60), container('web/0-new', at, 0, 5)]);
@@ -76,7 +76,7 @@ test('two containers of one name that run together have their own values', () =>
   ]);
 });
 
-test('an ended container is shown to whoever names it, until its last value is old', () => {
+test('returns an exited container on request until its last value expires', () => {
   const history = new UsageHistory();
   const [first = 0, ...later] = rounds(usageValuesMax + 1);
   history.add(first, [container('backup', first, 0)]);
@@ -87,7 +87,7 @@ test('an ended container is shown to whoever names it, until its last value is o
   expect(history.kept(['backup'], 0).kept).toEqual([]);
 });
 
-test('many short tasks do not fill the memory', () => {
+test('caps the number of exited containers that it retains', () => {
   const history = new UsageHistory();
   const tasks = (round: number, at: number): Measured[] =>
     Array.from({ length: 100 }, (_, task) => container(`t${round}x${task}`, at, 0));
@@ -98,7 +98,7 @@ test('many short tasks do not fill the memory', () => {
   expect(history.kept(undefined, 0).kept).toHaveLength(usageRowsMax);
 });
 
-test('the heaviest come first, by CPU and then by memory', () => {
+test('sorts by CPU and then by memory, highest first', () => {
   const history = new UsageHistory();
   for (const [round, at] of rounds(2).entries()) {
     history.add(at, [
@@ -110,7 +110,7 @@ test('the heaviest come first, by CPU and then by memory', () => {
   expect(history.kept(undefined, 0).kept.map(({ name }) => name)).toEqual(['busy', 'fat', 'idle']);
 });
 
-test('what the host does not count is not known', () => {
+test('reports null for metrics that the host does not provide', () => {
   const history = new UsageHistory();
   const reading = { at: 0, cpuMs: undefined, memoryBytes: 5 * mb, memoryLimitBytes: undefined };
   for (const at of rounds(2)) {

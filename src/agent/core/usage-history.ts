@@ -14,9 +14,9 @@ export interface ContainerNow extends UsageReading {
   readonly cpuPercent: number | undefined;
 }
 
-/** The counters of a container at one moment. Undefined: this host does not count it. */
+/** A container's counters at one point in time. Values that this host does not provide are undefined. */
 export interface UsageReading {
-  /** In ms, from any start. */
+  /** In ms from an arbitrary origin. */
   readonly at: number;
   /** CPU time since the container started. */
   readonly cpuMs: number | undefined;
@@ -32,7 +32,7 @@ export interface Measured {
   readonly name: string;
   /** For a sidecar it is its `containerKey`. */
   readonly instanceGuid: string;
-  /** Since when it runs, by the clock of the reading. Undefined: the engine has not said it. */
+  /** The start time on the reading's clock, or undefined if the engine has not reported it. */
   readonly startedAt: number | undefined;
   readonly reading: UsageReading;
 }
@@ -40,21 +40,21 @@ export interface Measured {
 interface Track {
   readonly name: string;
   readonly instanceGuid: string;
-  /** Rings: the place of a round is its number modulo their length. NaN: not measured. */
+  /** Ring buffers indexed by round number modulo their length. NaN means not measured. */
   readonly cpu: Float32Array;
   readonly memory: Float32Array;
   reading: UsageReading;
   /** The last round in which it ran. */
   round: number;
-  /** The last reading of all, and the CPU until then. */
+  /** The most recent reading, including those between rounds. `cpuNow` is the CPU usage up to it. */
   newest: UsageReading;
   cpuNow: number | undefined;
 }
 
-/** In a shorter time, CPU is a matter of chance. */
+/** CPU usage over a shorter interval is too noisy. */
 const shortestMs = 500;
 
-/** Ended containers are kept until all their values are old, or until there are more than this. */
+/** The maximum number of exited containers retained. They are also dropped once all their values expire. */
 const endedMax = 256;
 const bytesPerMb = 1_048_576;
 
@@ -94,8 +94,8 @@ export class UsageHistory {
   }
 
   /**
-   * The values of these containers, also of those that have ended. Undefined: those of the containers that run. The
-   * heaviest come first.
+   * The history of the given containers, including exited ones, or of all running containers if `of` is undefined.
+   * Sorted by usage, highest first.
    */
   kept(of: readonly string[] | undefined, now: number): KeptUsage {
     const all = of === undefined ? [...this.#tracks.values()] : of.map((guid) => this.#tracks.get(guid));
@@ -180,7 +180,7 @@ export class UsageHistory {
   }
 }
 
-/** Since the reading before. A container that has just begun: since its start. */
+/** CPU usage since the previous reading or, for a new container, since it started. */
 export function cpuPercent(
   { reading, startedAt }: Pick<Measured, 'reading' | 'startedAt'>,
   before: UsageReading | undefined,

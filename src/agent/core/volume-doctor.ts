@@ -1,4 +1,4 @@
-/** What the doctor says about the directory of the volumes. */
+/** The doctor check for the volume directory. */
 import { type Check, check, type Found } from '../../api/status/doctor-shapes.ts';
 import { formatMb } from '../../base/core/text.ts';
 
@@ -11,7 +11,7 @@ export interface VolumeDirectoryFacts {
   readonly canSnapshot: boolean;
 }
 
-/** A disk without snapshots is no fault: most hosts have ext4. */
+/** Missing snapshot support is not an error, since most hosts use ext4. */
 export function volumeDirectoryCheck(folder: Found<VolumeDirectoryFacts>): Check {
   const id = 'volumes.folder';
   if ('missing' in folder)

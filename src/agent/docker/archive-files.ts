@@ -1,4 +1,7 @@
-/** The files of an image, unpacked and hashed, in temporary files. Those have no name, so nothing stays after a kill. */
+/**
+ * Stores an image's decompressed and hashed files in unlinked temporary files, so a killed process leaves nothing
+ * behind.
+ */
 import { createHash, randomUUID } from 'node:crypto';
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises';
 import { join, posix } from 'node:path';
@@ -14,7 +17,7 @@ import { isZstd, unpackZstd } from './zstd-frames.ts';
 
 export type Bytes = AsyncIterable<Uint8Array>;
 
-/** Layers that were read before, by their hash, and also by that of their compressed form. */
+/** Previously read layers, keyed by both their uncompressed and compressed digests. */
 export type KnownLayers = Map<string, KnownLayer>;
 
 interface KnownLayer extends Layer {
@@ -31,7 +34,7 @@ interface Place {
 }
 type Stored = KnownLayer & Place;
 
-/** The folder takes no temporary file. */
+/** A temporary file cannot be created in the directory. */
 export class NoFile extends Error {}
 
 export class ArchiveFiles {
@@ -40,22 +43,22 @@ export class ArchiveFiles {
   readonly #folder: string;
   readonly #known: KnownLayers;
   readonly #opened: Promise<FileHandle>[] = [];
-  /** The ends of the temporary files that nobody writes now. */
+  /** The append positions of the temporary files that are not being written. */
   readonly #ends: Place[] = [];
 
-  /** @param known an image may lack these layers. `archive` adds its own */
+  /** @param known layers that an image archive may omit. `archive` adds its own layers to the map */
   constructor(folder: string, known: KnownLayers) {
     this.#folder = folder;
     this.#known = known;
   }
 
   /**
-   * Several may run at once. It frees the chunks of the source.
-   * @param pace runs after each MiB with the hash of the first one, and may let the source wait
+   * Stores a file and frees the source's chunks. Safe to call concurrently.
+   * @param pace called after each MiB with the hash of the first, and may throttle the source
    */
   async add(path: string, source: Bytes, pace?: (head: string) => Promise<void>): Promise<void> {
     if (this.byPath.size >= filesMax) throw new Error(`it has more than ${filesMax} files`);
-    // It reads at once, because a source that fails before that loses its reason.
+    // Start reading immediately, because a source that fails before the first read loses its error.
     const { file, at } = this.#ends.pop() ?? { file: this.#open(), at: 0 };
     const hash = createHash('sha256');
     const waiting = Buffer.allocUnsafe(writeBytes);
@@ -142,7 +145,7 @@ async function read({ file, at, bytes }: Stored): Promise<Buffer> {
   return (await (await file).read(Buffer.alloc(bytes), 0, bytes, at)).buffer;
 }
 
-/** The same bytes, or what they hold if they are compressed. */
+/** Decompresses gzip or zstd input, and passes anything else through. */
 export async function* unpacked(source: Bytes): AsyncGenerator<Uint8Array> {
   const rest = source[Symbol.asyncIterator]();
   let head = Buffer.alloc(0);

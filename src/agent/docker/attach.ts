@@ -1,4 +1,7 @@
-/** Connects a client to the main process of a container. The client sees only new output. Leaving ends nothing. */
+/**
+ * Attaches a client to a container's main process. The client sees only new output, and detaching does not stop the
+ * process.
+ */
 import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import { SkepError } from '../../base/core/errors.ts';
@@ -13,8 +16,8 @@ const settleDeadlineMs = 2_000;
 const settlePollMs = 10;
 
 /**
- * Input never ends, so that the next client can still type. Only an interactive container has no next client.
- * @throws NotRunning when the container has ended. InvalidRequest for input to a container that takes none
+ * Keeps stdin open for the next client, except for an interactive container, which has only one.
+ * @throws NotRunning if the container has exited, or InvalidRequest for input to a container whose stdin is closed
  */
 export async function attachTo(
   engine: Engine,
@@ -43,7 +46,7 @@ export async function attachTo(
     tty: config.Tty,
     signal,
     async resize({ rows: h, columns: w }) {
-      // Somebody who only watches must not change what the process draws.
+      // A read-only client must not resize the process's terminal.
       if (!config.Tty || !stdin) return;
       await engine.call({ what, signal }, (docker, abortSignal) =>
         docker.getContainer(id).resize({ h, w, abortSignal }),
@@ -59,11 +62,11 @@ export async function attachTo(
     onLeft: () => undefined,
   });
   if (beforeStart) return { ...console, hasTerminal: config.Tty };
-  // The engine ends the output when the client ends its input, so that does nothing here.
+  // Ignore `endInput`, because the engine would end the output too.
   return { ...console, hasTerminal: config.Tty, endInput: () => undefined };
 }
 
-/** Sends no body. The method of dockerode would send one, and Podman would pass it on as input. */
+/** Sends no request body. dockerode's method would send one, which Podman passes on as input. */
 function connect(docker: Docker, id: string, stdin: boolean, abortSignal: AbortSignal): Promise<Duplex> {
   return new Promise((resolve, reject) => {
     docker.modem.dial(

@@ -1,4 +1,4 @@
-/** Real shells, below a process that adopts orphans and reports each, as PostgreSQL does as process 1. */
+/** Runs real shells under a process that adopts and reports orphans, like PostgreSQL as PID 1. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -20,7 +20,7 @@ while (($pid = wait) > 0) { print " $?" if $pid != $first }`;
 const lacks = (...programs: string[]) =>
   programs.map((one) => (spawnSync(one, ['--help']).error ? `no ${one}` : undefined)).find(Boolean);
 
-/** Resolves when a `sleep` of the script runs. `%` stands for that. */
+/** Starts the script and resolves once its `sleep` is running. `%` in the script expands to that command. */
 async function start(shell: string, script: string, isTolerant = false) {
   const cwd = mkdtempSync(join(tmpdir(), 'skep-ending-'));
   const words = [...shell.split(' '), '-c', script.replaceAll('%', '/bin/sleep 600')];
@@ -71,7 +71,7 @@ for (const shell of ['dash', 'bash', 'busybox sh']) {
       expect(await result()).toEqual({ orphans: [], files: shell === 'bash' ? [] : ['clean'] });
     });
 
-    test('every trap works where process 1 does not watch its children', async () => {
+    test('runs traps in every shell if PID 1 does not monitor its children', async () => {
       const { processes, result } = await start(shell, `trap 'echo >clean; exit' TERM; %; echo >next`, true);
       processes.askToEnd('SIGTERM');
       expect((await result()).files).toEqual(['clean']);
@@ -88,7 +88,7 @@ for (const shell of ['dash', 'bash', 'busybox sh']) {
       expect(await result()).toEqual({ orphans: [], files: [] });
     });
 
-    test('what process 1 has adopted already is spared', async () => {
+    test('spares processes that PID 1 has already adopted', async () => {
       const { processes, names } = await start(shell, '(% &); %');
       await expect(processes.kill()).rejects.toThrow('sleep is running in the background');
       expect(names()).toEqual(['sleep']);

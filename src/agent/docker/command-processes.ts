@@ -1,6 +1,6 @@
 /**
- * Ends the processes of one command, children first. A parent is stopped while a child of it lives, and gets the signal
- * when it has collected them all. core/command-ending.ts says why.
+ * Terminates a command's processes, children first. A parent stays stopped while it has live children, and is signalled
+ * once it has reaped them all. See core/command-ending.ts for why.
  */
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import {
@@ -16,25 +16,25 @@ import { confine, type ProcessSession, signalPid, traitsOf, waitsForChild } from
 const [firstStepMs, lastStepMs] = [5, 200];
 /** A child may ignore a signal. Its parents continue after this time, unless SIGKILL has followed. */
 const signalDeadlineMs = 15_000;
-/** Nothing ends while its container is paused. */
+/** Long, because processes cannot exit while their container is paused. */
 const killDeadlineMs = 15 * 60_000;
-/** A parent that has slept beside the same dead children for so many steps never collects them. */
+/** A parent that sleeps for this many steps with the same zombie children is assumed never to reap them. */
 const idleStepsMax = 25;
 const stopLooksMax = 20;
 const always = new AbortController().signal;
 
-/** The way of one signal through the processes. */
+/** The progress of one signal through the process tree. */
 interface Round {
   readonly signal: string;
   readonly giveUpAt: number;
-  /** They have got the signal. What they start afterwards is their clean-up. */
+  /** Processes that have been signalled. Anything they start afterwards is their cleanup. */
   readonly told: Set<number>;
-  /** The parents that were allowed to collect, and the dead children that each had last. */
+  /** The parents that were resumed to reap, with each one's last seen zombie children. */
   readonly collecting: Map<number, { readonly dead: string; idleSteps: number }>;
 }
 
 export class CommandProcesses {
-  /** Set once the first process was confined. Its own exit status says nothing then. */
+  /** The signal, set once the session leader has been confined. Its own exit status is meaningless after that. */
   endedBy: string | undefined;
   readonly #tools: Pick<Engine, 'clock' | 'log'>;
   readonly #session: ProcessSession;
@@ -48,7 +48,7 @@ export class CommandProcesses {
     this.#session = session;
   }
 
-  /** To all at once, as a terminal sends Ctrl-C. */
+  /** Signals all processes at once, like Ctrl-C in a terminal. */
   signalAll(name: string): void {
     for (const { pid } of this.#reachable()) signalPid(pid, name);
   }
@@ -61,7 +61,7 @@ export class CommandProcesses {
     );
   }
 
-  /** Throws `Unavailable` when a process stays. */
+  /** Throws `Unavailable` if a process survives. */
   async kill(): Promise<void> {
     await this.#begin('SIGKILL', killDeadlineMs);
     const [left] = this.#session.list();
@@ -101,7 +101,7 @@ export class CommandProcesses {
     for (const { pid, state } of untold(all, round)) {
       const children = all.filter(({ parent }) => parent === pid);
       if (children.some((child) => child.state !== 'Z')) continue;
-      // One that has not stopped yet may be about to start a child.
+      // A process that has not stopped yet may be about to fork.
       if (state === 'R' || !this.#stopped.has(pid)) continue;
       const dead = children.map((child) => child.pid).join();
       const before = round.collecting.get(pid);
@@ -130,7 +130,7 @@ export class CommandProcesses {
       }
       // A process in state D cannot stop now, but does so before its next instruction.
       const isStill = look > 0 && running.every(({ state }) => state === 'D');
-      // Only a list that begins after the stop has every child.
+      // Only a listing taken after the stop includes every child.
       if (isStill || look >= stopLooksMax) return this.#reachable();
       await this.#tools.clock.sleep(firstStepMs, always);
     }
@@ -143,7 +143,7 @@ export class CommandProcesses {
     const { signal, limits } = howToCollect(parent, round.signal);
     if (limits !== undefined) {
       if (pid === this.#session.leader) this.endedBy = round.signal;
-      // Without the limits its next command may begin, and the next step ends that.
+      // If this fails, its next command may start, and the next step terminates it.
       await confine(pid, limits).catch((error: unknown) =>
         this.#tools.log.warn('exec.not_confined', { reason: messageOf(error) }),
       );
@@ -157,7 +157,10 @@ export class CommandProcesses {
     signalPid(pid, 'SIGCONT');
   }
 
-  /** Parents first. It leaves out what process 1 has adopted and might miss. */
+  /**
+   * The processes that are safe to signal, parents first. Excludes those adopted by a PID 1 that may not tolerate their
+   * death.
+   */
   #reachable(): CommandProcess[] {
     const all = this.#session.list();
     const mayEnd = ({ pid, parent }: CommandProcess): boolean =>

@@ -14,7 +14,7 @@ interface Config {
   readonly StopSignal?: string;
 }
 
-/** Podman would put `localhost/` before a shorter name. */
+/** Fully qualified, because Podman would prefix a short name with `localhost/`. */
 const empty = 'localhost/skep-empty:1';
 
 export function dockerCommands({ dockerHost, clock, log }: DockerRuntimeOptions): Commands {

@@ -1,6 +1,6 @@
 /**
- * Turns a raw connection into the streams of a process, for `exec` and `attach`. Somebody must read the output, or
- * nothing happens. The connection ends when the reader leaves or the signal aborts.
+ * Turns a raw connection into process streams for `exec` and `attach`. The output must be consumed for anything to
+ * progress. The connection closes when the reader stops or the signal aborts.
  */
 import type { Duplex } from 'node:stream';
 import { SkepError } from '../../base/core/errors.ts';
@@ -17,7 +17,7 @@ export interface ConsoleOptions {
   readonly signal: AbortSignal;
   resize: ProcessStream['resize'];
   kill: ProcessStream['kill'];
-  /** Called once, when the output has ended by itself. */
+  /** Called once, when the process closes its output. */
   exitCode(): Promise<number | undefined>;
   /** Called when this side ended the connection, while the process may still run. */
   onLeft(): void;
@@ -26,7 +26,7 @@ export interface ConsoleOptions {
 export function openConsole(options: ConsoleOptions): ProcessStream {
   const { connection, signal, engine, what } = options;
   const exit = Promise.withResolvers<number | undefined>();
-  // Nobody has to wait for the exit status. Whoever does still gets the error.
+  // Avoids an unhandled rejection. Callers that await the exit status still get the error.
   exit.promise.catch(() => undefined);
   let ended = false;
 

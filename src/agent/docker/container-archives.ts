@@ -11,9 +11,9 @@ import { engineStatus } from './docker-errors.ts';
 import type { Engine } from './engine.ts';
 import { uploadTar } from './upload-tar.ts';
 
-/** The tar may come from a client on a slow line. The connection to that client has a much shorter deadline. */
+/** Long, because the archive may come from a slow client. The client connection has its own, much shorter deadline. */
 const writeDeadlineMs = 24 * 3_600_000;
-/** In the mode of a file in Go. */
+/** The directory bit of Go's `FileMode`. */
 const directoryBit = 2 ** 31;
 
 const statSchema = z.object({
@@ -22,10 +22,10 @@ const statSchema = z.object({
   mtime: z.string(),
   linkTarget: z.string().optional(),
 });
-/** Podman names a target for every path. */
+/** Needed because Podman reports a link target for every path. */
 const symlinkBit = 2 ** 27;
 
-/** @param lock is called while the engine has locked the container, and returns the function that ends this */
+/** @param lock called when the engine is about to lock the container. Returns a function to call when the lock ends */
 export function containerFiles(engine: Engine, id: string, lock: () => () => void): ContainerFiles {
   return {
     stat: (path, signal) =>
@@ -38,7 +38,7 @@ export function containerFiles(engine: Engine, id: string, lock: () => () => voi
       );
       const pathsOf = (isTmpfs: boolean) =>
         Mounts.filter(({ Type }) => (Type === 'tmpfs') === isTmpfs).map(({ Destination }) => Destination);
-      // gVisor keeps changes of the root to itself, so the engine would copy the files of the image.
+      // gVisor hides root file system changes from the engine, which would copy the image's files instead.
       const root = isGvisor(HostConfig.Runtime) ? ['/'] : [];
       const tmpfs = [...root, ...Object.keys(HostConfig.Tmpfs ?? {}), ...pathsOf(true)];
       return { tmpfs, others: pathsOf(false) };
@@ -48,7 +48,7 @@ export function containerFiles(engine: Engine, id: string, lock: () => () => voi
       const unlock = lock();
       try {
         const archive = await engine.openStream({ what, signal }, `/containers/${id}/archive`, { path });
-        // Also while nobody asks for the next chunk.
+        // Stop on abort even while the consumer is not reading.
         const stop = (): void => void archive.destroy();
         archive.once('close', unlock);
         signal.addEventListener('abort', stop, { once: true });
@@ -83,7 +83,7 @@ async function stat(docker: Docker, id: string, path: string, abortSignal: Abort
   } catch (error) {
     if (engineStatus(error) === 404) return undefined;
     if (engineStatus(error) === undefined) throw error;
-    // The answer to HEAD has no text.
+    // A HEAD response has no body, so there is no engine message to pass on.
     throw new SkepError('InvalidRequest', `the container engine cannot resolve the path ${path}`, {
       hint: 'check that every parent in the path is a directory',
       cause: error,

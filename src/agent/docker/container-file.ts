@@ -5,7 +5,7 @@ import { extract, type Headers } from 'tar-stream';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Engine } from './engine.ts';
 
-/** Nobody needs more links in a row. */
+/** The maximum symlink chain length. */
 const maxLinks = 8;
 /** Enough for the largest result on a busy disk. */
 const readDeadlineMs = 120_000;

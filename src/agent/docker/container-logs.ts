@@ -9,7 +9,7 @@ import { hasBetween, mended } from './followed-log.ts';
 import { logFrames } from './log-frames.ts';
 import { joinLines, type Message, messagesOf, startOfLast } from './log-messages.ts';
 
-/** How long a followed container may write nothing. Some engines answer only with the first line. */
+/** How long a followed container may stay silent. Some engines do not respond until the first line. */
 const followDeadlineMs = 24 * 3_600_000;
 
 /**
@@ -38,8 +38,8 @@ export async function* readLogs(
 }
 
 /**
- * Podman repeats nothing. It gives the same time to all lines that it reads at once, so equal lines there would look like
- * repeats.
+ * Repairs repeats and gaps for Docker only. Podman never repeats lines, and gives all lines read together one
+ * timestamp, so identical lines would look like repeats.
  */
 async function* followed(
   engine: Engine,
@@ -65,8 +65,8 @@ async function* followed(
 }
 
 /**
- * The log is read again only to mend what was followed, so a failure must not end that. An instance that was told to stop
- * is removed as soon as it has ended.
+ * Ignores errors, because a reread only repairs the followed log and must not end it. A stopped instance is removed as
+ * soon as it exits.
  */
 async function* asFarAsItGoes(
   { log }: Engine,
@@ -80,8 +80,8 @@ async function* asFarAsItGoes(
 }
 
 /**
- * The messages of the last lines. Engines count messages, and a long line has several. So it asks for one more, to see
- * whether the first line is complete, and for more while it is not.
+ * Returns the messages of the last `tail` lines. Engines count messages, and a long line spans several, so this
+ * requests extra messages until the first line is complete.
  */
 async function lastMessages(
   engine: Engine,
@@ -149,7 +149,7 @@ async function openLog(
   }
 }
 
-/** Podman gives only the second of a line. In doubt the line is shown, because twice is better than never. */
+/** Podman's timestamps have one-second precision. When in doubt, keep the line: a duplicate is better than a gap. */
 function isBefore({ at }: LogLine, since: number): boolean {
   return at < since && (at % 1_000 !== 0 || at < since - (since % 1_000));
 }

@@ -1,4 +1,4 @@
-/** How a container with a place finds names. */
+/** DNS configuration for containers on Skep's networks. */
 import type Docker from 'dockerode';
 import type { ContainerSpec } from '../runtime.ts';
 
@@ -15,13 +15,13 @@ export function resolvConfBinds(spec: ContainerSpec, source = spec.place?.resolv
 }
 
 /**
- * Docker's own server at 127.0.0.11 asks these, from the address of the container. It would keep plain names to itself if
- * it took `ndots` from the host, so it gets another option.
+ * Sets the upstreams of Docker's embedded DNS at 127.0.0.11, which queries them from the container's address. Setting
+ * an option stops it from inheriting the host's `ndots`, with which it would not forward single-label names.
  */
 export const engineResolver = ({ place }: ContainerSpec): Docker.HostConfig =>
   place?.nameServers === undefined ? {} : { Dns: [...place.nameServers], DnsOptions: ['attempts:3'] };
 
-/** As under Docker, containers with one network have one resolv.conf. A VPN writes its own name server into it. */
+/** As in Docker, containers that share a network share one resolv.conf. A VPN writes its own name server to it. */
 export async function withSharedResolvConf(
   docker: Docker,
   spec: ContainerSpec,

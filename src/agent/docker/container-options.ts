@@ -1,4 +1,4 @@
-/** Turns the rights, options and devices of a container into settings of the engine. */
+/** Converts a container's privileges, options and devices to engine settings. */
 import type Docker from 'dockerode';
 import { type ContainerOptions, capabilityNames } from '../../model/container-options.ts';
 import { defaultCapabilities, newPrivileges } from '../../model/container-rights.ts';
@@ -53,14 +53,14 @@ export function hostOptions(spec: ContainerSpec, engineName = ''): Docker.HostCo
   };
 }
 
-/** With a driver that sends the output away, Docker keeps a copy. `skep logs` reads that, so nobody may turn it off. */
+/** With a remote log driver, Docker keeps a local cache. `skep logs` reads it, so it cannot be disabled. */
 function logConfig({ logging }: ContainerOptions): NonNullable<Docker.HostConfig['LogConfig']> {
   const { driver = 'json-file', options: { 'cache-disabled': _, ...options } = {} } = logging ?? {};
   const limits = driver === 'json-file' ? { 'max-size': '10m', 'max-file': '3' } : {};
   return { Type: driver, Config: { ...limits, ...options } } as NonNullable<Docker.HostConfig['LogConfig']>;
 }
 
-/** A container with a place has a resolv.conf from the router. For others, the engine writes one. */
+/** Containers on Skep's networks get their resolv.conf from the router. The engine writes it for the others. */
 export function networkOptions({ place, networkOf, options = {} }: ContainerSpec): Docker.HostConfig {
   if (networkOf !== undefined) return { NetworkMode: `container:${networkOf.id}` };
   const { networkMode = place?.network, extraHosts = [], dns, dnsSearch, dnsOptions } = options;
@@ -88,7 +88,7 @@ function capabilities({ capAdd = [], capDrop = [] }: ContainerOptions): Docker.H
   return { CapDrop: ['ALL'], CapAdd: [...new Set([...kept, ...capAdd])] };
 }
 
-/** Podman gives all of `CapAdd` also to a user other than root. So it gets only what its own defaults lack. */
+/** Podman grants everything in `CapAdd` to non-root users too, so add only what was explicitly requested. */
 function podmanCapabilities(options: ContainerOptions): Docker.HostConfig {
   const { capAdd = [] } = options;
   const wanted = capabilities(options);
@@ -100,14 +100,14 @@ function podmanCapabilities(options: ContainerOptions): Docker.HostConfig {
   };
 }
 
-/** Docker lets every user listen on port 80 in the container's own network. Podman must be told. */
+/** Docker lets any user bind low ports in the container's own network namespace. Podman needs a sysctl for that. */
 function withLowPorts({ place, networkOf, options = {} }: ContainerSpec): ContainerOptions['sysctls'] {
   const { networkMode = place?.network, sysctls } = options;
   if (networkMode === 'host' || networkOf !== undefined) return sysctls;
   return [{ name: 'net.ipv4.ip_unprivileged_port_start', value: '0' }, ...(sysctls ?? [])];
 }
 
-/** Docker gets a GPU of NVIDIA as with `--gpus`. Podman takes its CDI name. */
+/** Requests NVIDIA GPUs as `--gpus` does for Docker, and by CDI name for Podman. */
 export function deviceOptions({ devices }: ContainerSpec, engineName = ''): Docker.HostConfig {
   if (devices === undefined) return {};
   const files = filesOf(devices);

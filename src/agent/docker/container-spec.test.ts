@@ -25,24 +25,24 @@ const hostConfig = (changes: Partial<ContainerSpec>, can: Partial<EngineAbility>
   createOptions({ ...plain, ...changes }, { ...ability, ...can }).HostConfig!;
 
 describe('identity', () => {
-  test('goes into the labels and comes back', () => {
+  test('round-trips through the labels', () => {
     expect(identityOf(createOptions(plain, ability).Labels!)).toEqual(plain.identity);
   });
 
-  test("stands beside the workload's own labels, which cannot change it", () => {
+  test("cannot be overridden by the workload's labels", () => {
     const labels = { team: 'blue', 'skep.guid': 'other', 'skep.definition': 'x' };
     const options = createOptions({ ...plain, labels }, ability);
     expect(options.Labels).toMatchObject({ team: 'blue' });
     expect(identityOf(options.Labels!)).toEqual(plain.identity);
   });
 
-  test('may say of which definition it is', () => {
+  test('can include the definition', () => {
     const identity = { ...plain.identity, definition: 'e1/1' };
     expect(identityOf(createOptions({ ...plain, identity }, ability).Labels!)).toEqual(identity);
   });
 
   test.each(['skep.cluster', 'skep.cell', 'skep.kind', 'skep.guid', 'skep.index', 'skep.instance'])(
-    'without %s is none',
+    'is undefined without %s',
     (label) => {
       const labels = createOptions(plain, ability).Labels!;
       expect(identityOf({ ...labels, [label]: undefined })).toBeUndefined();
@@ -54,26 +54,26 @@ describe('identity', () => {
     ['skep.kind', 'pod'],
     ['skep.index', '-1'],
     ['skep.index', '1.5'],
-  ])('with %s=%s is none', (label, value) => {
+  ])('is undefined with %s=%s', (label, value) => {
     expect(identityOf({ ...createOptions(plain, ability).Labels, [label]: value })).toBeUndefined();
   });
 
-  test('makes the name, so that a second container of it is refused', () => {
+  test('determines the container name', () => {
     expect(createOptions(plain, ability).name).toBe('skep-web-2-abc');
   });
 });
 
 describe('limits', () => {
-  test('[diego 195-196] of 0 are none', () => {
+  test('[diego 195-196] 0 means no limit', () => {
     const limits = hostConfig({ memoryMb: 0, maxPids: 0, cpuMilli: 0, diskMb: 0 }, { canLimitDisk: true });
     for (const name of ['Memory', 'MemorySwap', 'NanoCpus', 'StorageOpt']) {
       expect(limits).not.toHaveProperty(name);
     }
-    // Said: left out, Podman would set one of its own.
+    // Set explicitly, because Podman would otherwise apply its own limit.
     expect(limits).toMatchObject({ PidsLimit: 0 });
   });
 
-  test('of memory allow no swap', () => {
+  test('a memory limit allows no swap', () => {
     expect(hostConfig({ memoryMb: 2 })).toMatchObject({ Memory: 2_097_152, MemorySwap: 2_097_152 });
   });
 
@@ -81,7 +81,7 @@ describe('limits', () => {
     [100, 1_024],
     [50, 512],
     [1, 10],
-  ])('a weight of %i is %i shares', (cpuWeight, shares) => {
+  ])('converts a CPU weight of %i to %i shares', (cpuWeight, shares) => {
     expect(hostConfig({ cpuWeight }).CpuShares).toBe(shares);
   });
 
@@ -89,18 +89,18 @@ describe('limits', () => {
     [250, 250_000_000],
     [1, 10_000_000],
     [9_000, 4_000_000_000],
-  ])('%i thousandths of a core are a quota of %i, within what the engine takes', (cpuMilli, nano) => {
+  ])("converts %i millicores to a quota of %i, clamped to the engine's range", (cpuMilli, nano) => {
     expect(hostConfig({ cpuMilli }).NanoCpus).toBe(nano);
   });
 
-  test('[diego 189, 196] of disk are set where the engine can hold them', () => {
+  test('[diego 189, 196] sets a disk limit only if the engine supports it', () => {
     expect(hostConfig({ diskMb: 512 }, { canLimitDisk: true }).StorageOpt).toEqual({ size: '512M' });
     expect(hostConfig({ diskMb: 512 }, { canLimitDisk: false })).not.toHaveProperty('StorageOpt');
   });
 });
 
 describe('rights', () => {
-  test('are dropped unless asked for', () => {
+  test('are dropped by default', () => {
     const rights = hostConfig({});
     expect(rights.CapDrop).toEqual(['ALL']);
     expect(rights.CapAdd).not.toEqual(expect.arrayContaining(['NET_RAW']));
@@ -108,7 +108,7 @@ describe('rights', () => {
     expect(rights).not.toHaveProperty('Privileged');
   });
 
-  test('are all there for a privileged container', () => {
+  test('are all granted to a privileged container', () => {
     const rights = hostConfig({ privileged: true });
     expect(rights.Privileged).toBe(true);
     expect(rights).not.toHaveProperty('CapDrop');
@@ -129,12 +129,12 @@ test('ports are exposed and bound on the host address', () => {
   });
 });
 
-test("an empty command leaves the image's own", () => {
+test("uses the image's command if none is given", () => {
   expect(createOptions(plain, ability)).not.toHaveProperty('Cmd');
   expect(createOptions({ ...plain, args: ['a', 'b'] }, ability).Cmd).toEqual(['a', 'b']);
 });
 
-test('[diego 8] of a name in the environment the last value counts', () => {
+test('[diego 8] the last value of a duplicate environment variable wins', () => {
   const env = [
     { name: 'A', value: '1' },
     { name: 'B', value: '2' },
@@ -143,15 +143,15 @@ test('[diego 8] of a name in the environment the last value counts', () => {
   expect(createOptions({ ...plain, env }, ability).Env).toEqual(['A=3=x', 'B=2']);
 });
 
-test('the OCI runtime is the engine’s own choice unless one is asked for', () => {
+test("uses the engine's default OCI runtime unless one is specified", () => {
   expect(hostConfig({})).not.toHaveProperty('Runtime');
   expect(hostConfig({ runtime: 'runsc' }).Runtime).toBe('runsc');
 });
 
-describe('a place', () => {
+describe('network attachment', () => {
   const place = { network: 'skep-shop', address: '198.19.128.7', resolvConf: '/var/lib/skep/resolv/shop' };
 
-  test('has its MAC address where the version of Docker wants it, and in a label', () => {
+  test('sets the MAC address in the field that each Docker version expects, and in a label', () => {
     const mac = '06:00:00:00:00:01';
     const bound = { ...plain, identity: { ...plain.identity, mac }, place: { ...place, mac } };
     const on = (name: string) => createOptions(bound, { ...ability, name });
@@ -162,7 +162,7 @@ describe('a place', () => {
     expect(identityOf(Labels ?? {})?.mac).toBe(mac);
   });
 
-  test('is a network with a fixed address, and a file that says where names are known', () => {
+  test('sets the network, a fixed address and a resolv.conf mount', () => {
     const options = createOptions({ ...plain, place }, ability);
     expect(options.HostConfig).toMatchObject({
       NetworkMode: 'skep-shop',
@@ -173,7 +173,7 @@ describe('a place', () => {
     });
   });
 
-  test("tells the engine's own name server whom to ask, and keeps the host's ndots from it", () => {
+  test("sets the embedded DNS server's upstreams and overrides the host's DNS options", () => {
     const { HostConfig } = createOptions(
       { ...plain, place: { ...place, nameServers: ['198.19.0.1'] } },
       ability,
@@ -181,7 +181,7 @@ describe('a place', () => {
     expect(HostConfig).toMatchObject({ Dns: ['198.19.0.1'], DnsOptions: ['attempts:3'] });
   });
 
-  test('has a resolv.conf that is read-only with the root, and that gives way to a mounted one', () => {
+  test("mounts resolv.conf read-only with a read-only root, and prefers a user's own mount", () => {
     const bindsOf = (more: Partial<ContainerSpec>) =>
       createOptions({ ...plain, place, ...more }, ability).HostConfig?.Binds;
     expect(bindsOf({ options: { readOnly: true } })).toEqual([`${place.resolvConf}:/etc/resolv.conf:ro,z`]);
@@ -190,7 +190,7 @@ describe('a place', () => {
     ]);
   });
 
-  test('is missing where there are no service addresses: then nothing is said of networks', () => {
+  test('sets no network options without service networking', () => {
     const { HostConfig, ...options } = createOptions(plain, ability);
     for (const name of ['NetworkMode', 'Binds']) expect(HostConfig).not.toHaveProperty(name);
     expect(options).not.toHaveProperty('NetworkingConfig');
@@ -199,7 +199,7 @@ describe('a place', () => {
     );
   });
 
-  test('has exposed ports, which a later agent finds in the labels', () => {
+  test('stores exposed ports in labels for the next agent', () => {
     const exposed = [
       { containerPort: 80, hostPort: 30_001, protocol: 'tcp' as const },
       { containerPort: 53, hostPort: 30_002, protocol: 'udp' as const },
@@ -226,7 +226,7 @@ describe('a place', () => {
   });
 });
 
-test('a published port of UDP is bound as one', () => {
+test('binds a published UDP port as UDP', () => {
   const ports = [{ containerPort: 53, hostPort: 20_000, protocol: 'udp' as const }];
   const { ExposedPorts, HostConfig } = createOptions({ ...plain, ports }, ability);
   expect([ExposedPorts, Object.keys(HostConfig?.PortBindings as object)]).toEqual([
@@ -238,7 +238,7 @@ test('a published port of UDP is bound as one', () => {
 describe('GPUs and devices', () => {
   const devices = ['GPU-a', 'GPU-b'].map((id) => ({ name: 'gpu', id, shares: 1, files: [] }));
 
-  test('Docker is asked for exactly the chosen GPUs, whatever the environment says', () => {
+  test('requests exactly the chosen GPUs from Docker, overriding the environment', () => {
     const env = [{ name: 'NVIDIA_VISIBLE_DEVICES', value: 'all' }];
     expect(createOptions({ ...plain, devices, env }, ability)).toMatchObject({
       Env: ['NVIDIA_VISIBLE_DEVICES=GPU-a,GPU-b'],
@@ -249,7 +249,7 @@ describe('GPUs and devices', () => {
     });
   });
 
-  test('Podman gets their CDI names', () => {
+  test('requests GPUs from Podman by CDI name', () => {
     expect(
       createOptions({ ...plain, devices }, { ...ability, name: 'podman 5.4.2' }).HostConfig,
     ).toMatchObject({
@@ -258,7 +258,7 @@ describe('GPUs and devices', () => {
     });
   });
 
-  test('no file hides another, and a shared one comes once', () => {
+  test('renames clashing device files and deduplicates shared ones', () => {
     const sticks = ['/dev/a', '/dev/b', '/dev/a'].map((path) => ({
       name: 'z-wave',
       id: path,

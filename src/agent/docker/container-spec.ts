@@ -1,8 +1,7 @@
 /**
- * Turns a container spec into the options of the engine: limits, ports and rights.
- *
- * An init runs only on request. Images with their own init insist on being process 1, and a missing command would no
- * longer be an error of the start. The image's own HEALTHCHECK is off, because the cell does the checks.
+ * Converts a container spec to engine options: limits, ports and privileges. An init process is opt-in, because images
+ * with their own init must be PID 1, and a missing command would no longer fail the start. The image's HEALTHCHECK is
+ * disabled because the cell runs the checks.
  */
 
 import type Docker from 'dockerode';
@@ -52,7 +51,7 @@ export function createOptions(spec: ContainerSpec, ability: EngineAbility): Dock
     ...(identity.stopGraceMs !== undefined && { StopTimeout: Math.ceil(identity.stopGraceMs / 1_000) }),
     Healthcheck: { Test: ['NONE'] },
     ...processOptions(spec.options),
-    // The input of a task has ended already, as for a cron job. That of `skep run` stays open for `skep attach`.
+    // A task's stdin is closed, as for a cron job. With `skep run`, it stays open for `skep attach`.
     OpenStdin: identity.kind === 'lrp' && (dockerDefaults === undefined || dockerDefaults.stdinOpen === true),
     StdinOnce: false,
     ...(spec.isInteractive && { OpenStdin: true, StdinOnce: true, AttachStdin: true }),
@@ -77,7 +76,7 @@ function hostConfig(spec: ContainerSpec, ability: EngineAbility): Docker.HostCon
     PidsLimit: spec.maxPids,
     ...(ability.canLimitDisk && spec.diskMb > 0 ? { StorageOpt: { size: `${spec.diskMb}M` } } : {}),
     ...hostOptions(spec, ability.name),
-    // Viewers read logs, and a terminal echoes the passwords that somebody types.
+    // Disable logging, because a terminal can echo typed passwords and viewers can read logs.
     ...(spec.isInteractive && { LogConfig: { Type: 'none', Config: {} } }),
     ...deviceOptions(spec, ability.name),
     ...(spec.runtime === undefined ? {} : { Runtime: spec.runtime }),
@@ -86,7 +85,7 @@ function hostConfig(spec: ContainerSpec, ability: EngineAbility): Docker.HostCon
     ...engineResolver(spec),
     ...mounts,
     ...binds(spec, mounts.Binds),
-    // The cell restarts containers. If the engine did so too, they would disturb each other.
+    // The cell handles restarts, and an engine restart policy would conflict with it.
     RestartPolicy: { Name: 'no' },
   };
 }
@@ -122,7 +121,7 @@ function nanoCpus(cpuMilli: number, cpus: number): number {
   return Math.min(Math.max(cpuMilli, minCpuMilli), cpus * 1_000) * 1_000_000;
 }
 
-/** If a name appears twice, its last value counts. */
+/** If a name appears twice, the last value wins. */
 function environment(spec: ContainerSpec, ability: EngineAbility): string[] {
   const values = new Map(
     [...spec.env, ...deviceEnvironment(spec.devices)].map(({ name, value }) => [name, value]),

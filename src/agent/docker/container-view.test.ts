@@ -46,16 +46,16 @@ test.each([
   ['stopped', 'exited'],
   ['dead', 'exited'],
   ['removing', 'exited'],
-])('an engine that says %s means %s', (status, state) => {
+])('maps the engine status %s to %s', (status, state) => {
   expect(view({ Status: status }).state).toBe(state);
 });
 
-test('one that is paused says so', () => {
+test('reports a paused container as running and paused', () => {
   expect(view({ Status: 'paused' })).toMatchObject({ state: 'running', isPaused: true });
   expect(view({})).not.toHaveProperty('isPaused');
 });
 
-test('one that has run and is created again has ended, nobody knows how: Podman, when somebody attaches just then', () => {
+test('treats a created container that has already run as exited with an unknown status (Podman attach race)', () => {
   const [StartedAt, FinishedAt] = ['2026-01-01T00:00:00Z', '2026-01-01T00:00:01Z'];
   expect(view({ Status: 'created', StartedAt, FinishedAt })).toMatchObject({
     state: 'exited',
@@ -64,7 +64,7 @@ test('one that has run and is created again has ended, nobody knows how: Podman,
   });
 });
 
-test('only what has ended has an exit status, and only what runs a process', () => {
+test('sets an exit code only after exit, and a PID only while running', () => {
   expect(view({ Status: 'created', ExitCode: 127 })).toMatchObject({
     exitCode: undefined,
     finishedAt: undefined,
@@ -77,7 +77,7 @@ test('only what has ended has an exit status, and only what runs a process', () 
   expect(view({ Status: 'exited', Pid: 12, ExitCode: 3 })).toMatchObject({ pid: 0, exitCode: 3 });
 });
 
-test("times are milliseconds; the engine's zero time is none; an end is never before its start", () => {
+test('parses times as milliseconds, ignores the zero time and never finishes before the start', () => {
   expect(view({}).startedAt).toBeUndefined();
   const short = view({
     Status: 'exited',
@@ -88,7 +88,7 @@ test("times are milliseconds; the engine's zero time is none; an end is never be
   expect(short.finishedAt).toBe(short.startedAt);
 });
 
-test('ports are those asked for, the address that of any network', () => {
+test('reads the requested ports, and the address from any network', () => {
   const shown = view(
     {},
     {
@@ -100,7 +100,7 @@ test('ports are those asked for, the address that of any network', () => {
   expect(shown.ipAddress).toBe('172.17.0.2');
 });
 
-test('an address of IPv4 is preferred, because every host reaches that', () => {
+test('prefers an IPv4 address to an IPv6 one', () => {
   const on = (...networks: object[]) =>
     view(
       {},

@@ -1,4 +1,4 @@
-/** Translates between containers of the engine and those of Skep, by labels and names. */
+/** Maps between engine containers and Skep containers using labels and names. */
 
 import type Docker from 'dockerode';
 import { containerKey, type MountedSet } from '../core/container.ts';
@@ -24,25 +24,25 @@ const names = {
   isLimited: 'skep.egress',
   isCopy: 'skep.rehearsal',
   mac: 'skep.mac',
-  /** `VOLUME:SET:EPOCH:rw`, with spaces between them. */
+  /** Space-separated `VOLUME:SET:EPOCH:rw` entries. */
   volumes: 'skep.volumes',
-  /** One path in each line. */
+  /** One path per line. */
   joined: 'skep.joined',
   mirrored: 'skep.mirrored',
   hides: 'skep.hides',
   secretsStamp: 'skep.secrets-stamp',
-  /** `LINES/BYTES`. One of them may be empty. */
+  /** `LINES/BYTES`. Either may be empty. */
   logLimit: 'skep.log-limit',
 } as const;
 
-/** `30001:80/tcp 30002:53/udp`: ports of the host, and where in the container the rules of the kernel lead. */
+/** `30001:80/tcp 30002:53/udp`: host ports, and the container ports that firewall rules forward them to. */
 const exposedName = 'skep.exposed';
 
 export function labelsOf(identity: ContainerIdentity): Record<string, string> {
   return {
     [names.clusterId]: identity.clusterId,
     [names.cellId]: identity.cellId,
-    // Older releases skip a container of this kind. Otherwise they would take it for the instance.
+    // Older releases skip the `sidecar` kind, so they do not mistake a sidecar for its instance.
     [names.kind]: identity.sidecar === undefined ? identity.kind : 'sidecar',
     ...(identity.sidecar === undefined
       ? {}
@@ -90,7 +90,7 @@ export function exposedLabel(exposed: Container['exposed'] = []): Record<string,
   return { [exposedName]: ports.join(' ') };
 }
 
-/** The ids of its devices, one in each line. */
+/** The container's device IDs, one per line. */
 const devicesName = 'skep.devices';
 
 export const devicesLabel = ({ devices }: ContainerSpec): Record<string, string> =>
@@ -104,14 +104,12 @@ function exposedOf(label = ''): Container['exposed'] {
   }));
 }
 
-/**
- * The labels of a workload, without those that begin with `skep.`. They would make its container look like another one.
- */
+/** Strips `skep.` labels from a workload's labels, so its container cannot pass for another one. */
 export function withoutOurs(labels: Readonly<Record<string, string>> = {}): Record<string, string> {
   return Object.fromEntries(Object.entries(labels).filter(([name]) => !name.startsWith('skep.')));
 }
 
-/** Undefined unless all labels are there and valid. Those that came with later releases may be missing. */
+/** Returns undefined if a required label is missing or invalid. Labels added in later releases are optional. */
 export function identityOf(
   labels: Readonly<Record<string, string | undefined>>,
 ): ContainerIdentity | undefined {
@@ -175,14 +173,13 @@ export const ownerLabels = ({ clusterId, cellId }: Owner): Record<string, string
   [names.cellId]: cellId,
 });
 
-/** The engine refuses a name that is in use. So an instance never gets two containers. */
+/** The engine rejects duplicate names, so an instance never gets two containers. */
 export function containerName(identity: ContainerIdentity): string {
   return `skep-${identity.guid}-${identity.index}-${containerKey(identity)}`;
 }
 
 /**
- * Docker's states, then those of Podman. An unknown state counts as running, so that no container is called dead by
- * mistake.
+ * Docker's states, then Podman's. Unknown states are treated as running, so no container is declared dead by mistake.
  */
 const states: Readonly<Record<string, ContainerState>> = {
   created: 'created',
@@ -194,11 +191,11 @@ const states: Readonly<Record<string, ContainerState>> = {
   stopped: 'exited',
 };
 
-/** A container of the engine, with the identity from its labels. */
+/** Converts an inspect result and the identity from its labels to a `Container`. */
 export function containerFrom(info: Docker.ContainerInspectInfo, identity: ContainerIdentity): Container {
   const startedAt = millis(info.State.StartedAt);
   const said = states[info.State.Status] ?? 'running';
-  // When somebody attaches to an ended container, Podman prepares it again and forgets how it ended.
+  // Attaching to an exited container makes Podman reinitialise it and lose its exit status.
   const isForgotten = said === 'created' && startedAt !== undefined;
   const state = isForgotten ? 'exited' : said;
   const deviceIds = info.Config.Labels[devicesName]?.split('\n');
@@ -212,7 +209,7 @@ export function containerFrom(info: Docker.ContainerInspectInfo, identity: Conta
     exitCode: state === 'exited' && !isForgotten ? info.State.ExitCode : undefined,
     oomKilled: info.State.OOMKilled,
     startedAt,
-    // The engine notes the start late. So a very short life can seem to end before it began.
+    // The engine records the start late, so a short-lived container can appear to finish before it started.
     finishedAt:
       state === 'exited' && finishedAt !== undefined ? Math.max(finishedAt, startedAt ?? 0) : undefined,
     pid: state === 'running' ? info.State.Pid : 0,
@@ -225,13 +222,13 @@ export function containerFrom(info: Docker.ContainerInspectInfo, identity: Conta
   };
 }
 
-/** The engine writes the year 1 when there is no time. */
+/** The engine reports an unset time as the year 1. */
 function millis(time: string): number | undefined {
   const parsed = Date.parse(time);
   return parsed > 0 ? parsed : undefined;
 }
 
-/** Nothing for a container on the default network, which has different names in different engines. */
+/** Returns nothing for the default network, whose name varies by engine. */
 function ownNetwork({
   HostConfig,
   Config,
@@ -241,7 +238,7 @@ function ownNetwork({
   return { network, exposed: exposedOf(Config.Labels[exposedName]) };
 }
 
-/** A network may have only addresses of IPv6. A container that does not run has only the one that Skep chose. */
+/** A network may be IPv6-only. A stopped container has only the address that Skep assigned. */
 function ipAddress(info: Docker.ContainerInspectInfo): string {
   const networks = Object.values(info.NetworkSettings.Networks ?? {});
   const chosen = (one: (typeof networks)[number]) =>
@@ -261,7 +258,7 @@ function boundAddress(info: Docker.ContainerInspectInfo): Pick<Container, 'bound
   return boundTo === undefined ? {} : { boundTo };
 }
 
-/** The ports that were asked for, because the engine forgets the real ones when a container ends. */
+/** Returns the requested port bindings, because the engine drops the actual ones when a container exits. */
 function ports(info: Docker.ContainerInspectInfo): Container['ports'] {
   return Object.entries(bindingsOf(info)).flatMap(([port, bound]) =>
     (bound ?? []).map(({ HostPort }) => ({

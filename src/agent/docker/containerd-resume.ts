@@ -4,7 +4,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { runShortProgram } from '../../base/short-program.ts';
 
-/** Contains a directory for each namespace, and in that one for each container. */
+/** Contains a directory per namespace, each with a directory per container. */
 const tasksDirectory = '/run/containerd/io.containerd.runtime.v2.task';
 const deadlineMs = 10_000;
 

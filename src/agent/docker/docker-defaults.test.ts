@@ -1,4 +1,4 @@
-/** From the keys of a Compose file to what the engine is asked for. */
+/** Tests how Compose file keys map to the engine's create options. */
 import { expect, test } from 'vitest';
 import { specOf, translated } from '../../../test/kit/applications/compose-apps.ts';
 import type { Allowed } from '../../model/container-rights.ts';
@@ -45,13 +45,13 @@ test.each<[string, Parameters<typeof created>[1], string[], string[] | undefined
   ['security_opt: [no-new-privileges]', {}, all, closed],
   ['', { allowed: { allowPrivileged: false } }, [], closed],
   ['', { isOfFile: false }, [], closed],
-])('"%s" with %j has %j and the options %j', (keys, where, capabilities, options) => {
+])('"%s" with %j gets capabilities %j and security options %j', (keys, where, capabilities, options) => {
   const { CapAdd, SecurityOpt } = created(keys, where).HostConfig!;
   expect(all.filter((name) => (CapAdd as string[]).includes(name))).toEqual(capabilities);
   expect(SecurityOpt).toEqual(options);
 });
 
-test('the input is open only with stdin_open, and for skep run', () => {
+test('opens stdin only with stdin_open or for skep run', () => {
   const inputs = [created(''), created('stdin_open: true'), created('', { isOfFile: false })];
   expect(inputs.map(({ OpenStdin }) => OpenStdin)).toEqual([false, true, true]);
 });
@@ -66,7 +66,7 @@ test.each([
   expect(created(keys).HostConfig?.MemorySwap).toBe(bytes);
 });
 
-test("a variable without a value removes the image's, and the file's own INSTANCE_INDEX stays", () => {
+test("a variable without a value unsets the image's value, and an INSTANCE_INDEX from the file is kept", () => {
   const keys = 'environment: [FROM_IMAGE, INSTANCE_INDEX=mine]';
   expect(created(keys).Env).toEqual(
     expect.arrayContaining(['FROM_IMAGE', 'INSTANCE_INDEX=mine', 'INSTANCE_GUID=abc']),

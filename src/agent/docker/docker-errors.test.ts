@@ -120,14 +120,14 @@ test.each([
   [answer(418, 'something newer'), 'Internal', 'cannot x: something newer'],
   [new TypeError('x is not a function'), 'Internal', 'x is not a function'],
   ['text', 'Internal', 'cannot x: text'],
-])('%s is %s', (error, code, message) => {
+])('translates %s to %s', (error, code, message) => {
   const translated = engineError(error, 'x', '/x.sock');
   expect(translated.code).toBe(code);
   expect(translated.message).toContain(message);
   expect(translated.cause).toBe(error);
 });
 
-test('an answer without a parsed body is read from the message', () => {
+test('falls back to the error message when the response has no parsed body', () => {
   const error = Object.assign(new Error('(HTTP code 404) no such container - No such container: 9f '), {
     statusCode: 404,
     json: null,
@@ -135,7 +135,7 @@ test('an answer without a parsed body is read from the message', () => {
   expect(engineError(error, 'x', '/x.sock').message).toBe('cannot x: No such container: 9f');
 });
 
-test('an error of ours stays as it is', () => {
+test('passes a SkepError through unchanged', () => {
   const error = new SkepError('TooLarge', 'over the limit');
   expect(engineError(error, 'x', '/x.sock')).toBe(error);
 });
@@ -145,7 +145,7 @@ test.each([
   [broken('EACCES'), 'run the agent as root'],
   [broken('ECONNRESET'), 'systemctl status podman; journalctl -u podman'],
   [answer(500, 'toomanyrequests: limit'), 'skep registry login'],
-])('%s has a hint with the commands of Podman where that listens', (error, words) => {
+])('the hint for %s does not mention Docker on a Podman socket', (error, words) => {
   const { hint } = engineError(error, 'x', '/run/podman/podman.sock');
   expect(hint).toContain(words);
   expect(hint).not.toContain('docker');
@@ -169,7 +169,7 @@ test.each([
   ['unable to find user bob: no matching entries in passwd file', { code: 'user' }],
   ['write /x: no space left on device', { code: 'disk-full' }],
   ['Minimum memory limit allowed is 6MB', { code: 'refused' }],
-])('a container that does not start for "%s" says so as data', (said, cause) => {
+])('derives a structured crash cause from "%s"', (said, cause) => {
   expect(causeOf(engineError(answer(500, said), 'x', '/x.sock'))).toEqual({ ...cause, said });
 });
 
@@ -192,6 +192,6 @@ test.each([
     'image-login',
   ],
   ['error from registry: access forbidden', 'image-login'],
-])('the containerd store says %s', (text, cause) => {
+])('classifies the containerd store error %s', (text, cause) => {
   expect(causeOf(engineError(answer(500, text), 'x', '/x.sock')).code).toBe(cause);
 });

@@ -1,7 +1,6 @@
 /**
- * Translates errors of the container engine. The engine distinguishes its errors only by HTTP status and English text,
- * so this is the one place that reads such text. The patterns match Docker 20.10 to 29 and Podman 4 and 5. The first
- * rule that matches counts.
+ * Translates container engine errors. They differ only by HTTP status and English text, and this is the only module
+ * that parses that text. The patterns cover Docker 20.10 to 29 and Podman 4 and 5. The first matching rule wins.
  */
 import { type ErrorCode, SkepError } from '../../base/core/errors.ts';
 import type { CrashCode } from '../../model/crash-cause.ts';
@@ -22,13 +21,13 @@ interface Rule {
   /** Node's code for a failed connection. */
   readonly connection?: RegExp;
   readonly code: ErrorCode;
-  /** The cause of the crash, if a container should have started. Default: `refused`. */
+  /** The crash cause if the error prevented a container from starting. Default: `refused`. */
   readonly crash?: CrashCode;
-  /** The message. `text` is the engine's own, made readable. Default: only `text`. */
+  /** Builds the message from the engine's cleaned-up `text`. Default: `text` itself. */
   readonly say?: (text: string, address: string) => string;
-  /** Commands are Docker's. `engineHint` replaces them for Podman. */
+  /** Uses Docker commands. `engineHint` rewrites them for Podman. */
   readonly hint?: string;
-  /** Only when Podman needs another text. */
+  /** Set only if Podman needs a different hint. */
   readonly podmanHint?: string;
 }
 
@@ -147,7 +146,7 @@ const rules: readonly Rule[] = [
     text: /is not running|is paused|is restarting|is stopped|container state improper|not started|can only .* running/i,
     code: 'NotRunning',
   },
-  // gVisor's words end with EOF, as those about a registry do.
+  // gVisor's errors end in EOF, so match them before the registry rule does.
   { text: /(?:cannot create|waiting for) sandbox/, code: 'Internal' },
   {
     text: /dial tcp|lookup \S+|i\/o timeout|tls handshake|connection refused|connection reset|x509|server misbehaving|https client|request canceled|unexpected eof|: eof|pinging container registry|returned an error page|deadline exceeded|failed to resolve reference|error from registry: |unexpected (?:HTTP )?status|httpReadSeeker|service unavailable/i,
@@ -163,9 +162,9 @@ const rules: readonly Rule[] = [
 ];
 
 /**
- * Translates any error of a call to the engine. A `SkepError` stays as it is.
+ * Translates any error from an engine call. A `SkepError` is returned unchanged.
  * @param what the call, such as `start container 3f2a…`
- * @param address the address of the engine, for messages
+ * @param address the engine's address, for messages
  */
 export function engineError(error: unknown, what: string, address: string): SkepError {
   if (error instanceof SkepError) return error;
@@ -184,7 +183,7 @@ export function engineError(error: unknown, what: string, address: string): Skep
   });
 }
 
-/** Debian's gVisor takes every network of a recent kernel for that of the host. */
+/** On recent kernels, Debian's gVisor mistakes every network namespace for the host's. */
 const withGvisorAdvice = (text: string): string =>
   text.includes('cannot run with network enabled in root network namespace')
     ? 'this version of gVisor cannot set up networking on this kernel. Add "runtimeArgs": ["--network=host"] to its runtime in /etc/docker/daemon.json'
@@ -193,13 +192,13 @@ const withGvisorAdvice = (text: string): string =>
 export const errorPageText = (status: number | string | undefined): string =>
   `the registry returned an error page${status === undefined ? '' : ` (HTTP status ${status})`}`;
 
-/** The engine quotes the whole page of a proxy, whose words could match any rule. */
+/** The engine quotes a proxy's entire error page, which could match any rule. */
 function withoutPage(text: string): string {
   const isPage = /<!doctype|<html|invalid character '<'|(?:HTTP|with) status: (?:5\d\d|404)/i.test(text);
   return isPage ? errorPageText(/(?:HTTP|status:|StatusCode:) (\d{3})\b/.exec(text)?.[1]) : text;
 }
 
-/** For the failed connections that a setting of the registry can mend. The words are those of Go and of Node. */
+/** Returns advice for connection errors that a registry setting can fix. Matches both Go's and Node's messages. */
 export function connectionAdvice(reason: string): string | undefined {
   if (/unknown authority|self-signed cert|unable to (?:verify the first|get local issuer)/i.test(reason))
     return "the registry's certificate is signed by an unknown CA; add the CA with 'skep registry login --ca FILE'";
@@ -212,7 +211,7 @@ export function connectionAdvice(reason: string): string | undefined {
 const takenPort = /:(\d{1,5})(?: failed|: bind|(?::[\d.]+:\d+)?\/(?:tcp|udp))/;
 
 /**
- * Some errors come from Node itself, such as an invalid path. They never reached the engine, so another try would not
+ * Ignores errors from Node itself, such as an invalid path. The request never reached the engine, so a retry would not
  * help.
  */
 function connectionCode({ code }: ForeignError): string | undefined {
@@ -224,14 +223,14 @@ function hintOf({ hint, podmanHint }: Rule, address: string): string | undefined
   return hint === undefined ? undefined : engineHint(hint, address);
 }
 
-/** Replaces Docker's commands by those of Podman when that is the engine. Both have the same options. */
+/** Rewrites Docker commands if the engine is Podman, which takes the same options. */
 export function engineHint(hint: string, address: string): string {
   return isPodman(address) ? hint.replaceAll('docker', 'podman') : hint;
 }
 
 const isPodman = (address: string): boolean => address.includes('podman');
 
-/** The HTTP status of the engine's answer. Undefined: there was no answer. */
+/** Returns the HTTP status of the engine's response, or undefined if there was no response. */
 export function engineStatus(error: unknown): number | undefined {
   const status = (error as ForeignError | undefined)?.statusCode;
   return typeof status === 'number' ? status : undefined;
@@ -256,11 +255,11 @@ function textOf(foreign: ForeignError, error: unknown): string {
   return typeof foreign.message === 'string' ? foreign.message : String(error);
 }
 
-/** Each layer of the engine puts its name in front of an error. Only the last part says what is wrong. */
+/** Each layer of the engine adds a prefix to an error. Only the last part describes the problem. */
 const wrappings =
   /^(?:\(HTTP code \d+\) [^-]*- |Error response from daemon: |failed to create (?:shim(?: task)?|task for container): |OCI runtime (?:create|exec|start) failed: |runc (?:create|run|exec) failed: |crun: |exec failed: |(?:container|process|standard_init)_linux\.go:\d+: |(?:starting|running exec setns process for|exec) container process caused: |unable to start container process: |error during container init: |driver failed programming external connectivity on endpoint \S+(?: \([0-9a-f]+\))?: )/;
 
-/** The engine's text as one line, without the names of its layers. */
+/** Returns the engine's message on one line, without those prefixes. */
 function readable(text: string): string {
   let line = text.replace(/\s+/g, ' ').trim();
   for (let next = line.replace(wrappings, ''); next !== line; next = line.replace(wrappings, '')) line = next;

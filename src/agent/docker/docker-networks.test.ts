@@ -1,4 +1,4 @@
-/** What only some engines have or say: a false one answers here. */
+/** Tests engine-specific behaviour against a fake engine. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -12,7 +12,7 @@ import { dockerNetworks } from './docker-networks.ts';
 const { signal } = new AbortController();
 const network = { name: 'skep-shop', application: 'shop', subnet: '198.19.128.0/24', bridge: 'skep-1' };
 
-/** The options of the network that an engine with these facts is asked for. */
+/** Returns the network options sent to an engine that reports `info`. */
 async function optionsFor(info: object): Promise<unknown> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-engine-'));
   let asked = '';
@@ -40,7 +40,7 @@ async function optionsFor(info: object): Promise<unknown> {
 
 const bridge = { 'com.docker.network.bridge.name': 'skep-1' };
 
-test('Docker with rules of nftables lets our rules decide who reaches a container; others do so anyway', async () => {
+test('requests nat-unprotected mode only when Docker uses nftables', async () => {
   expect(await optionsFor({ FirewallBackend: { Driver: 'nftables+firewalld' } })).toEqual({
     ...bridge,
     'com.docker.network.bridge.gateway_mode_ipv4': 'nat-unprotected',

@@ -1,4 +1,4 @@
-/** The networks of Docker: one for each application with containers on this host. */
+/** Manages Docker networks: one per application with containers on this host. */
 import type Docker from 'dockerode';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
@@ -13,18 +13,18 @@ export interface DockerNetworksOptions {
   readonly dockerHost?: string | undefined;
   readonly clock: Clock;
   readonly log: Log;
-  /** Whose networks they are. Throws `Unavailable` until a server has told the cluster. */
+  /** Returns the owner of the networks. Throws `Unavailable` until a server has sent the cluster ID. */
   owner(): { readonly clusterId: string; readonly cellId: string };
 }
 
 const applicationLabel = 'skep.application';
 const bridgeOption = 'com.docker.network.bridge.name';
 /**
- * With nftables, Docker drops what comes for ports that it has not published, whatever other rules say. This leaves it
- * to our rules. Docker 27.0 to 27.3 refuses the value.
+ * With nftables, Docker drops traffic to unpublished ports regardless of other rules. This option leaves filtering to
+ * our rules. Docker 27.0 to 27.3 rejects the value.
  */
 const openToRules = { 'com.docker.network.bridge.gateway_mode_ipv4': 'nat-unprotected' };
-/** Docker waits for the lock of the host's firewall, which other programs use, too. */
+/** Docker waits for the host's firewall lock, which other programs also take. */
 const changeDeadlineMs = 60_000;
 
 export function dockerNetworks({ dockerHost, clock, log, owner }: DockerNetworksOptions): EngineNetworks {

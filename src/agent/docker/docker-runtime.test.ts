@@ -1,4 +1,4 @@
-/** An engine that hangs, falls silent or goes: what only a false one shows on demand. */
+/** Uses a fake engine to test hangs, stalls and disconnects on demand. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import {
@@ -57,8 +57,8 @@ afterEach(async () => {
 const hang: Answer = () => undefined;
 const arrived = (count = 1) => expect.poll(() => requests.length).toBeGreaterThanOrEqual(count);
 
-describe('an engine that does not answer', () => {
-  test('is given 30 s, then is unavailable', async () => {
+describe('a call to an unresponsive engine', () => {
+  test('fails with Unavailable after 30 s', async () => {
     answer = hang;
     const asked = runtime.inspect('abc', { signal });
     const failure = expect(asked).rejects.toMatchObject({
@@ -72,7 +72,7 @@ describe('an engine that does not answer', () => {
     await failure;
   });
 
-  test('is given the grace on top when it stops a container, and is asked for whole seconds', async () => {
+  test("gets extra time for a stop's grace period, rounded up to whole seconds", async () => {
     answer = hang;
     const stopped = expect(runtime.stop('abc', { graceMs: 1_500, signal })).rejects.toMatchObject({
       code: 'Unavailable',
@@ -85,7 +85,7 @@ describe('an engine that does not answer', () => {
     await stopped;
   });
 
-  test('is left at once when the signal aborts', async () => {
+  test('is cancelled immediately when the signal aborts', async () => {
     answer = hang;
     const stop = new AbortController();
     const reason = new Error('the agent stops');
@@ -97,7 +97,7 @@ describe('an engine that does not answer', () => {
   });
 });
 
-test('an engine that is not there is named, with what to do', async () => {
+test('reports the address and a hint when the engine is not running', async () => {
   const absent = dockerRuntime({ dockerHost: `unix://${folder}/none.sock`, clock, log: silentLog });
   await expect(absent.info({ signal })).rejects.toMatchObject({
     code: 'Unavailable',
@@ -106,7 +106,7 @@ test('an engine that is not there is named, with what to do', async () => {
   });
 });
 
-test('an engine at a TCP address is reached, and Node has nothing to warn of', async () => {
+test('connects to an engine over TCP without the deprecated url.parse', async () => {
   const parse = vi.spyOn(url, 'parse');
   onTestFinished(() => parse.mockRestore());
   const far = createServer((_, response) => response.writeHead(404).end('{"message":"no such container"}'));
@@ -120,7 +120,7 @@ test('an engine at a TCP address is reached, and Node has nothing to warn of', a
   expect(parse).not.toHaveBeenCalled();
 });
 
-test("a container's settings are sent as a body alone: an engine reads 1 MiB of a URL, and proxies log it", async () => {
+test('sends container settings only in the body, because URLs are limited to 1 MiB and logged by proxies', async () => {
   let body = '';
   answer = (request, response) => {
     if (request.method === 'GET') return void response.end('{}');
@@ -144,14 +144,14 @@ test("a container's settings are sent as a body alone: an engine reads 1 MiB of 
   expect(JSON.parse(body)).toMatchObject({ Image: 'app', Cmd: spec.args, Env: ['HALF=\ud800'] });
 });
 
-test('what cannot be asked at all is no fault of the engine, so it is not tried for ever', async () => {
+test('reports a request that cannot be sent as Internal, so it is not retried forever', async () => {
   await expect(runtime.inspect('a b', { signal })).rejects.toMatchObject({ code: 'Internal' });
   const read = runtime.readFile('abc', '/\ud800', { maxBytes: 1, signal });
   await expect(read).rejects.toMatchObject({ code: 'Internal' });
   expect(requests).toEqual([]);
 });
 
-describe('an engine that redirects', () => {
+describe('a redirect from the engine', () => {
   test('is not followed', async () => {
     let visits = 0;
     const elsewhere = createServer((_, response) => {
@@ -169,7 +169,7 @@ describe('an engine that redirects', () => {
     elsewhere.close();
   });
 
-  test('from the name of an image is asked to pull it, and says why it does not', async () => {
+  test('for an invalid image name leads to a pull, which reports the real error', async () => {
     answer = (request, response) => {
       if (request.method === 'GET') response.writeHead(301, { location: 'nonsense:' }).end();
       else response.writeHead(400).end('{"message":"invalid reference format"}');
@@ -181,7 +181,7 @@ describe('an engine that redirects', () => {
   });
 });
 
-test('a connection that breaks after it was handed over ends nothing but itself', async () => {
+test('an error on an upgraded connection does not crash the process', async () => {
   server.on('upgrade', (_, socket) => {
     socket.write('HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n');
     socket.resume().on('end', () => socket.destroy());
@@ -194,7 +194,7 @@ test('a connection that breaks after it was handed over ends nothing but itself'
   }).end();
   const [, socket] = (await once(request, 'upgrade')) as [IncomingMessage, Socket];
   const closed = new Promise((resolve) => socket.once('close', resolve));
-  // Without anybody who listens to it, the error would end this process.
+  // Without a listener, this error would crash the process.
   socket.destroy(new Error('connection reset'));
   await closed;
 });
@@ -202,7 +202,7 @@ test('a connection that breaks after it was handed over ends nothing but itself'
 test.each([
   ['btrfs', true],
   ['devicemapper', false],
-])('a disk limit is asked of %s: %s', async (driver, canLimitDisk) => {
+])('the %s driver supports disk limits: %s', async (driver, canLimitDisk) => {
   answer = (_, response) => void response.end(JSON.stringify({ Driver: driver, DockerRootDir: folder }));
   expect(await runtime.info({ signal })).toMatchObject({ canLimitDisk, containersPath: folder });
 });
@@ -210,7 +210,7 @@ test.each([
 describe('events', () => {
   const owner = { clusterId: 'c', cellId: 'cell', signal };
 
-  test('of an engine that goes end with that', async () => {
+  test('fail with Unavailable when the engine closes the stream', async () => {
     answer = (_, response) => {
       response.writeHead(200).write('\n');
       setImmediate(() => response.end());
@@ -219,7 +219,7 @@ describe('events', () => {
     await expect(followed).rejects.toMatchObject({ code: 'Unavailable', hint: expect.any(String) });
   });
 
-  test('of an engine that is killed end with that', async () => {
+  test('fail with Unavailable when the engine is killed', async () => {
     answer = (_, response) => {
       response.writeHead(200).write('\n');
       setImmediate(() => response.destroy());
@@ -227,14 +227,14 @@ describe('events', () => {
     await expect(runtime.events(owner, () => undefined)).rejects.toMatchObject({ code: 'Unavailable' });
   });
 
-  test("are asked for this cell's containers, from the moment of the call", async () => {
+  test("are requested for this cell's containers, starting at the time of the call", async () => {
     answer = (_, response) => void response.end();
     await expect(runtime.events(owner, () => undefined)).rejects.toThrow();
     expect(requests[0]).toContain('since=1700000000.000');
     expect(requests[0]).toContain('"label":["skep.cluster=c","skep.cell=cell"]');
   });
 
-  test('that are not about a container of ours are passed over', async () => {
+  test('about other containers are ignored', async () => {
     const attributes = {
       'skep.cluster': 'c',
       'skep.cell': 'cell',
@@ -247,7 +247,7 @@ describe('events', () => {
       `${JSON.stringify({ Action, Actor: { ID: 'f00', Attributes } })}\n`;
     answer = (_, response) => {
       response.write(event('die', {}) + event('rename', attributes));
-      // Podman answers with what has any one of the labels.
+      // Podman sends events that match any one of the labels.
       response.write(event('die', { ...attributes, 'skep.cell': 'another' }));
       response.write(event('die', { ...attributes, 'skep.cluster': 'another' }));
       response.end(event('die', attributes));
@@ -273,14 +273,14 @@ describe('a pull', () => {
   });
   let heard = 0;
   const pull = () => runtime.ensureImage('app', { signal, onProgress: () => void heard++ });
-  /** Says a line, and waits until it has been heard. */
+  /** Sends a progress line and waits until it is received. */
   async function progressed(line: object): Promise<void> {
     const before = heard;
     pulling?.write(`${JSON.stringify(line)}\n`);
     await eventually(() => expect(heard).toBeGreaterThan(before));
   }
 
-  test('asks for one tag, never for all', async () => {
+  test('requests one tag, never all tags', async () => {
     const pulled = pull();
     await eventually(() => expect(pulling).toBeDefined());
     expect(requests.at(-1)).toBe('POST /images/create?fromImage=app&tag=latest');
@@ -288,7 +288,7 @@ describe('a pull', () => {
     await pulled;
   });
 
-  test('is over only when the files of the image are on the disk', async () => {
+  test('fails if the image cannot be synced to disk', async () => {
     info = { DockerRootDir: folder };
     breakSync();
     const pulled = expect(pull()).rejects.toThrow(`-f ${folder}: Input/output error`);
@@ -297,7 +297,7 @@ describe('a pull', () => {
     await pulled;
   });
 
-  test('brings the login that this host has for the registry', async () => {
+  test("sends the host's credentials for the registry", async () => {
     const auths = { 'a.example.org': { auth: Buffer.from('ann:secret').toString('base64') } };
     writeFileSync(join(folder, 'config.json'), JSON.stringify({ auths }));
     vi.stubEnv('DOCKER_CONFIG', folder);
@@ -315,7 +315,7 @@ describe('a pull', () => {
     expect(logins).toEqual([{ username: 'ann', password: 'secret', serveraddress }, undefined]);
   });
 
-  test('without progress for 60 s is given up', async () => {
+  test('times out after 60 s without progress', async () => {
     const pulled = expect(pull()).rejects.toMatchObject({
       code: 'Unavailable',
       message: 'cannot pull image app: no progress for 60 s',
@@ -325,7 +325,7 @@ describe('a pull', () => {
     await pulled;
   });
 
-  test('goes on for as long as it gets on', async () => {
+  test('continues as long as it makes progress', async () => {
     const pulled = pull();
     await eventually(() => expect(pulling).toBeDefined());
     for (let minute = 0; minute < 20; minute++) {
@@ -336,7 +336,7 @@ describe('a pull', () => {
     await pulled;
   });
 
-  test('has no limit of a day', async () => {
+  test('can run for more than a day', async () => {
     const pulled = pull();
     await eventually(() => expect(pulling).toBeDefined());
     for (let turn = 0; turn < 52; turn++) {
@@ -351,14 +351,14 @@ describe('a pull', () => {
     ['no matching manifest for linux/amd64 in the manifest list entries', 'image-platform'],
     ['received unexpected HTTP status: 503 Service Unavailable', 'image-unreachable'],
     ['denied: Your authorization token has expired. Reauthenticate and try again.', 'image-login'],
-  ])('that ends with "%s" has the cause %s', async (error, code) => {
+  ])('that fails with "%s" has the cause %s', async (error, code) => {
     const pulled = pull();
     await eventually(() => expect(pulling).toBeDefined());
     pulling?.end(`${JSON.stringify({ error })}\n`);
     await expect(pulled).rejects.toMatchObject({ crashCause: { code } });
   });
 
-  test('is given half an hour of silence to unpack what has been downloaded', async () => {
+  test('may be silent for 30 minutes while it extracts downloaded layers', async () => {
     const pulled = expect(pull()).rejects.toMatchObject({ message: expect.stringContaining('for 1800 s') });
     await eventually(() => expect(pulling).toBeDefined());
     await progressed({ status: 'Pulling fs layer', id: 'a' });
@@ -369,10 +369,10 @@ describe('a pull', () => {
     await pulled;
   });
 
-  test('that fails half way tells why', async () => {
+  test('that fails partway reports the reason', async () => {
     const pulled = pull();
     await eventually(() => expect(pulling).toBeDefined());
-    // Newer engines may leave out `error`, which tells the same.
+    // Newer engines may omit the redundant `error` field.
     pulling?.end('{"errorDetail":{"message":"manifest unknown"}}\n');
     await expect(pulled).rejects.toMatchObject({
       code: 'ResourceNotFound',
@@ -381,7 +381,7 @@ describe('a pull', () => {
   });
 });
 
-test('the ports of an image are in the answer that each start gets, so the engine is asked once', async () => {
+test("reuses the inspect result from ensureImage for an image's exposed ports", async () => {
   const image = { Id: 'sha256:0', Config: { ExposedPorts: { '80/tcp': {}, '53/udp': {} } } };
   answer = (_, response) => void response.end(JSON.stringify(image));
   await runtime.ensureImage('app', { signal });
@@ -392,7 +392,7 @@ test('the ports of an image are in the answer that each start gets, so the engin
   expect(requests).toEqual(['GET /images/app/json']);
 });
 
-test('when a process ends while Podman reads it, the container is read again', async () => {
+test('retries an inspect if the process exits while Podman reads it', async () => {
   answer = (_, response) => {
     if (requests.length > 1) response.writeHead(404).end('{}');
     else response.writeHead(500).end('{"message":"read /proc/662/cgroup: no such process"}');

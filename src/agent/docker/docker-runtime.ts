@@ -38,21 +38,21 @@ import { stopStagger } from './stop-stagger.ts';
 import { besideSwarm } from './swarm-share.ts';
 import { unpauseWithFallback } from './unpause.ts';
 
-/** On a busy disk, the engine needs long to create a container. */
+/** Creating a container can be slow on a busy disk. */
 const createDeadlineMs = 120_000;
-/** How many containers are read at once. */
+/** How many containers are inspected concurrently. */
 const listConcurrency = 16;
 
 export interface DockerRuntimeOptions {
-  /** A `unix://` or `tcp://` URL. Undefined: DOCKER_HOST, or else the first usual socket that exists. */
+  /** A `unix://` or `tcp://` URL. Defaults to DOCKER_HOST, then the first well-known socket that exists. */
   readonly dockerHost?: string | undefined;
   readonly clock: Clock;
   readonly log: Log;
-  /** Ends a pause without Docker. Default: through containerd. */
+  /** Resumes a paused container without Docker. Uses containerd by default. */
   readonly resumeDirectly?: typeof resumeWithContainerd;
 }
 
-/** This does not connect yet. If the engine is down, each call reports it. Throws `InvalidConfig`. */
+/** Connects lazily, so each call fails while the engine is down. Throws `InvalidConfig`. */
 export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
   const { dockerHost, clock, log, resumeDirectly = resumeWithContainerd } = options;
   const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
@@ -96,7 +96,7 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
       ),
     stop: (id, { graceMs, signal }) => {
       kills.stopping(id);
-      // The engine counts in whole seconds. A process never gets less time than it was promised.
+      // The engine takes whole seconds. Round up so the process gets its full grace period.
       const t = Math.ceil(graceMs / 1_000);
       const call = { what: 'stop', id, signal, deadlineMs: t * 1_000 + callDeadlineMs, harmless: [304, 404] };
       return stagger(() => onContainer(engine, call, (c, abortSignal) => c.stop({ t, abortSignal })), signal);
@@ -105,7 +105,7 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
       onContainer(engine, { what: 'signal', id, signal, harmless: [404, 409] }, (c, abortSignal) =>
         c.kill({ signal: name, abortSignal }),
       ).catch((error: unknown) => {
-        // Podman 4 has no status for a container that has ended.
+        // Podman 4 has no specific HTTP status for an exited container.
         if (!(error instanceof SkepError && error.code === 'NotRunning')) throw error;
       }),
     pause: (id, { signal }) => gate.pause(id, signal, () => pauseContainer(engine, id, signal)),
@@ -146,7 +146,7 @@ function createContainer(
   const what = `create a container of ${spec.identity.guid}/${spec.identity.index}`;
   const { name, ...settings } = createOptions(spec, info);
   return engine.call({ what, signal, deadlineMs: createDeadlineMs }, async (docker, abortSignal) => {
-    // A copy that has begun must end before a container starts on it, so nothing cancels it.
+    // Not cancellable: a copy in progress must finish before a container starts using the data.
     const create: CreateHelper = (...helper) => createOf(docker, spec.image, ...helper);
     const preparing = { docker, engineName: info.name, create, signal: abortSignal };
     await prepareMounts(spec.mounts ?? [], preparing, engine.address.kind === 'socket');
@@ -174,7 +174,7 @@ function engineVolumes(engine: Engine, info: () => Promise<EngineInfo>): NonNull
   };
 }
 
-/** An image that came from another cell has another name. */
+/** Falls back to the name that an image gets when it is copied from another cell. */
 function createOf(
   docker: Docker,
   image: string,
@@ -182,7 +182,8 @@ function createOf(
   settings: Docker.ContainerCreateOptions,
   abortSignal?: AbortSignal,
 ): Promise<Docker.Container> {
-  // Sent separately. Otherwise docker-modem also puts everything into the URL, which may be too long and appears in logs.
+  // Separate the query from the body, or docker-modem also puts everything in the URL, which may be too long and gets
+  // logged.
   const create = (Image: string) => {
     const apart = { _query: { name }, _body: { ...settings, Image }, ...(abortSignal && { abortSignal }) };
     return docker.createContainer(apart as Docker.ContainerCreateOptions);
@@ -196,11 +197,11 @@ function createOf(
   });
 }
 
-/** Asked once, because it changes only with the settings of the engine, and many containers may start at once. */
+/** Caches the engine info, which changes only with the engine's settings. Many containers may start at once. */
 function rememberedInfo(engine: Engine) {
   let known: Promise<EngineInfo> | undefined;
   let name: string | undefined;
-  // All who wait share the answer, so none of them may cancel the question. It has a deadline.
+  // Callers share the request, so none of them may cancel it. It has its own deadline.
   const { signal } = new AbortController();
   return {
     info: (): Promise<EngineInfo> =>
@@ -209,7 +210,7 @@ function rememberedInfo(engine: Engine) {
         throw error;
       })),
     engineName: () => name,
-    /** Another version of the engine may need other options for a container. */
+    /** A different engine version may need different container options. */
     noteName: <T extends { readonly name: string }>(now: T): T => {
       if (name !== undefined && name !== now.name) known = undefined;
       name = now.name;
@@ -220,7 +221,7 @@ function rememberedInfo(engine: Engine) {
 
 interface ContainerCall extends EngineCall {
   readonly id: string;
-  /** Statuses that mean that nothing had to be done. */
+  /** HTTP statuses that mean there was nothing to do. */
   readonly harmless: readonly number[];
 }
 
@@ -239,7 +240,7 @@ function onContainer(
   });
 }
 
-/** The engines have no status for a container that is not paused, so its state decides. */
+/** Engines have no specific HTTP status for "not paused", so check the container's state on failure. */
 function unpauseContainer(engine: Engine, id: string, signal: AbortSignal): Promise<void> {
   return onContainer(
     engine,
@@ -282,7 +283,8 @@ async function inspectContainer(
     try {
       const ask = () => docker.getContainer(id).inspect({ abortSignal });
       const info = await ask().catch((error: unknown) => {
-        // Podman 4 fails when the process ends while it reads this file. A short task would count as failed.
+        // Podman 4 fails if the process exits while it reads this file. Without a retry, a short task would be reported
+        // as failed.
         if (!/\/proc\/\d+\/cgroup: no such process/.test(messageOf(error))) throw error;
         return ask();
       });
@@ -314,7 +316,7 @@ async function listContainers(
     for (let listed = waiting.pop(); listed !== undefined; listed = waiting.pop()) {
       const recalled = known.recall(listed);
       const container = recalled ?? (await inspectContainer(engine, listed.Id, signal));
-      // It was removed after the list was made, or somebody else used our labels.
+      // The container was removed after the listing, or something else uses our labels.
       if (container === undefined) engine.log.debug('container.skipped', { container: listed.Id });
       else containers.push(container);
       if (container !== undefined && recalled === undefined) known.learn(listed, container);

@@ -10,7 +10,7 @@ import type { Engine } from './engine.ts';
 import { addressText } from './engine.ts';
 import { jsonLines } from './frames.ts';
 
-/** The names that the engines use. */
+/** Maps Docker's and Podman's event names. */
 const kinds: Readonly<Record<string, RuntimeEvent['kind']>> = {
   start: 'started',
   die: 'died',
@@ -29,9 +29,9 @@ interface EngineEvent {
 }
 
 /**
- * Calls `onEvent` until the signal aborts. Events from just before the connection are included, so a list that is made
- * after this call misses nothing.
- * @throws Unavailable when the engine ends the connection
+ * Calls `onEvent` until the signal aborts. Includes events from just before the connection, so listing containers after
+ * this call leaves no gap.
+ * @throws Unavailable when the engine closes the connection
  */
 export async function followEvents(
   engine: Engine,
@@ -69,7 +69,7 @@ export async function followEvents(
   });
 }
 
-/** Docker selects events that have all labels, Podman 4.3 those that have any of them. */
+/** Docker filters for events with all the labels, but Podman 4.3 for events with any of them. */
 function isOf(
   { clusterId, cellId }: ContainerIdentity,
   owner: { clusterId: string; cellId: string },

@@ -20,11 +20,11 @@ test.each([
   ['/var/lib', false],
   ['/data/docker', true],
   ['/data/ext/docker', false],
-])('whether %s lies on an xfs with project quotas: %s', (path, answer) => {
+])('%s is on XFS with project quotas: %s', (path, answer) => {
   expect(hasProjectQuota(mounts, path)).toBe(answer);
 });
 
-test('containers lie where the engine says; those of its newer image store where containerd keeps them', async () => {
+test("finds container data in the engine's root directory, or in containerd's with the containerd store", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-root-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const settings = join(folder, 'config.toml');
@@ -40,7 +40,7 @@ test('containers lie where the engine says; those of its newer image store where
   expect(await containersPath(newer, settings)).toBe(own);
 });
 
-test('runtimes and volume drivers are told in order; an engine that says nothing of them has none', () => {
+test('sorts runtimes and volume drivers, and defaults to empty lists', () => {
   const info = { Runtimes: { runsc: {}, runc: {} }, Plugins: { Volume: ['nfs', 'local'] } };
   expect(placementFacts(info)).toEqual({ runtimes: ['runc', 'runsc'], volumeDrivers: ['local', 'nfs'] });
   expect(placementFacts({ Runtimes: null, Plugins: { Volume: null } })).toEqual({
@@ -49,7 +49,7 @@ test('runtimes and volume drivers are told in order; an engine that says nothing
   });
 });
 
-test('only Docker as root on this host has containers that the rules of this host can lead to', async () => {
+test('application networks require rootful Docker on the same host', async () => {
   const { signal } = new AbortController();
   const ask = (changes: { address?: Engine['address']; version?: object; info?: object }) => {
     const { address = { kind: 'socket', path: '/x.sock' }, version = {}, info = {} } = changes;

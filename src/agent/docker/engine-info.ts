@@ -1,4 +1,4 @@
-/** Reads what the engine says about itself and its disk. */
+/** Reads information about the engine and its disk. */
 
 import { existsSync } from 'node:fs';
 import { readFile, statfs } from 'node:fs/promises';
@@ -21,8 +21,8 @@ import { addressText, type Engine } from './engine.ts';
 
 const bytesPerMb = 1_048_576;
 /**
- * Storage drivers that can limit the disk of a container. The overlay drivers also need a file system with quotas.
- * devicemapper cannot limit below its base size, which is usually 10 GB, so it counts as one that cannot.
+ * Storage drivers that can limit a container's disk usage. The overlay drivers also need a file system with quotas.
+ * devicemapper is excluded because it cannot go below its base size, usually 10 GB.
  */
 const limitingDrivers: ReadonlySet<string> = new Set(['btrfs', 'zfs']);
 const overlayDrivers: ReadonlySet<string> = new Set(['overlay2', 'overlay', 'vfs']);
@@ -48,7 +48,7 @@ interface VersionAnswer {
 
 export interface EngineInfo extends RuntimeInfo {
   readonly cpus: number;
-  /** Absent: the host is in no Swarm. */
+  /** Omitted if the host is not in a Swarm. */
   readonly swarmRole?: 'manager' | 'worker';
 }
 
@@ -57,8 +57,8 @@ const managerDeadlineMs = 2_000;
 const lastAnswers = new WeakMap<Engine, InfoAnswer>();
 
 /**
- * A Swarm manager answers `/info` only after 20 s when its leader is lost. It can still run containers. So we use its
- * last answer as long as it lists them.
+ * A Swarm manager that has lost its leader takes 20 s to answer `/info`, but can still run containers. Use its cached
+ * response as long as it can list them.
  */
 export async function askInfo(engine: Engine, signal: AbortSignal): Promise<InfoAnswer> {
   const last = lastAnswers.get(engine);
@@ -76,8 +76,8 @@ export async function askInfo(engine: Engine, signal: AbortSignal): Promise<Info
 }
 
 /**
- * @param mayBeOld the last answer of the engine is good enough
- * @throws Unavailable when the engine does not answer
+ * @param mayBeOld whether a cached response is acceptable
+ * @throws Unavailable when the engine does not respond
  */
 export async function readEngineInfo(
   engine: Engine,
@@ -111,9 +111,8 @@ export async function readEngineInfo(
 }
 
 /**
- * Why the rules of this host cannot lead to containers. Undefined: they can.
- *
- * @throws Unavailable when the engine does not answer
+ * Returns why this host's firewall rules cannot route to containers, or undefined if they can.
+ * @throws Unavailable when the engine does not respond
  */
 export async function networkObstacle(engine: Engine, signal: AbortSignal): Promise<string | undefined> {
   const { address } = engine;
@@ -133,7 +132,7 @@ const askPodman = async (
 ): Promise<PodmanInfo | undefined> =>
   isPodman(name) ? await engine.getJson<PodmanInfo>({ what, signal }, podmanInfoPath) : undefined;
 
-/** Whether Docker writes its firewall rules for nftables. It can since version 29. */
+/** Whether Docker uses the nftables firewall backend, available since version 29. */
 export async function usesNftables(engine: Engine, signal: AbortSignal): Promise<boolean> {
   const { FirewallBackend: backend } = await askInfo(engine, signal);
   return backend?.Driver?.startsWith('nftables') === true;
@@ -142,9 +141,9 @@ export async function usesNftables(engine: Engine, signal: AbortSignal): Promise
 const containerdSettings = '/etc/containerd/config.toml';
 
 /**
- * The directory with the data of containers. With Docker's newer image store, the default since Docker 29, this is the
- * directory of containerd. It is below Docker's own directory if Docker started containerd, and otherwise where the settings
- * of containerd say.
+ * Returns the directory that holds container data. With the containerd image store, the default since Docker 29, that
+ * is containerd's root: inside Docker's directory if Docker started containerd, and otherwise as set in containerd's
+ * config.
  */
 export async function containersPath(info: InfoAnswer, settings = containerdSettings): Promise<string> {
   const { DockerRootDir: root = '/', Driver: driver, DriverStatus: status } = info;
@@ -160,7 +159,7 @@ export async function containersPath(info: InfoAnswer, settings = containerdSett
 export const hasContainerdStore = ({ DriverStatus }: InfoAnswer): boolean =>
   JSON.stringify(DriverStatus ?? []).includes('io.containerd.snapshotter');
 
-/** A slow disk needs minutes for a large image. */
+/** A large image can take minutes on a slow disk. */
 const syncDeadlineMs = 30 * 60_000;
 
 /** The engine syncs its list of images, but not their files. After a power cut it would list an image of empty files. */
@@ -172,7 +171,7 @@ export async function syncImages(engine: Engine, signal: AbortSignal): Promise<v
     await engine.call(call, (_docker, abortSignal) => syncFileSystem(path, abortSignal));
 }
 
-/** What placement rules can ask for. It is sorted, so that equal answers are equal. */
+/** Returns the facts that placement rules can require, sorted for stable comparison. */
 export function placementFacts({ Runtimes: runtimes, Plugins: plugins }: InfoAnswer): {
   readonly runtimes: readonly string[];
   readonly volumeDrivers: readonly string[];
@@ -180,16 +179,13 @@ export function placementFacts({ Runtimes: runtimes, Plugins: plugins }: InfoAns
   return { runtimes: Object.keys(runtimes ?? {}).sort(), volumeDrivers: (plugins?.Volume ?? []).toSorted() };
 }
 
-/** Such as `docker 20.10.24`, without what a distribution adds. */
+/** Returns a name such as `docker 20.10.24`, without the distribution's suffix. */
 function engineName({ Version: version = 'unknown', Components: components = [] }: VersionAnswer): string {
   const podman = components.some(({ Name: name }) => name?.startsWith('Podman'));
   return `${podman ? 'podman' : 'docker'} ${version.replace(/\+.*$/, '')}`;
 }
 
-/**
- * 0 when the disk cannot be seen from here, because the engine runs on another host. Then the operator must set the
- * size.
- */
+/** Returns 0 if the disk is not visible because the engine is remote. The operator must then set the size. */
 async function diskMb(engine: Engine, root: string): Promise<number> {
   try {
     const { blocks, bsize } = await statfs(root);

@@ -8,12 +8,12 @@ import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished, test } from 'vitest';
 import { addressText, findEngine, QuietAgent } from './engine.ts';
 
-it('what docker-modem prints of each request does not grow with the sockets in use', () => {
+it('inspecting the HTTP agent, as docker-modem does on each request, omits its sockets', () => {
   const agent = new QuietAgent();
   expect(inspect({ agent }, { showHidden: true, depth: null })).toBe('{ agent: Agent }');
 });
 
-/** An engine that never hangs up by itself. */
+/** Starts a fake engine that never closes idle connections. */
 async function patientServer(answer: (request: IncomingMessage, response: ServerResponse) => void) {
   const folder = mkdtempSync(join(tmpdir(), 'skep-engine-'));
   const server = createServer({ keepAliveTimeout: 0 }, answer);
@@ -29,18 +29,18 @@ async function patientServer(answer: (request: IncomingMessage, response: Server
   return { socketPath: join(folder, 'engine.sock'), connections };
 }
 
-it('a connection that nobody uses is closed from our side', async () => {
+it('closes idle connections', async () => {
   const { socketPath, connections } = await patientServer((_, response) => void response.end('well'));
   const agent = new QuietAgent(50);
   const [response] = (await once(get({ socketPath, agent }), 'response')) as [IncomingMessage];
   response.resume();
   await once(response, 'end');
   expect(connections).toHaveLength(1);
-  // Without its end this test runs into its deadline.
+  // The test times out if the connection stays open.
   await connections[0];
 });
 
-it('a connection that is in use is kept, however silent it is', async () => {
+it('keeps a silent connection open while it is in use', async () => {
   let silent: ServerResponse | undefined;
   const { socketPath } = await patientServer((_, response) => {
     response.write('first');
@@ -66,13 +66,13 @@ describe('engine address', () => {
       ['both engines', ['/var/run/docker.sock', '/run/podman/podman.sock'], '/var/run/docker.sock'],
       ['Podman alone', ['/run/podman/podman.sock'], '/run/podman/podman.sock'],
       ['none', [], '/var/run/docker.sock'],
-    ])('and with %s', (_, there, path) => {
+    ])('picks the socket on a host with %s', (_, there, path) => {
       const surroundings = { environment: {}, exists: (candidate: string) => there.includes(candidate) };
       expect(findEngine(undefined, surroundings)).toEqual({ kind: 'socket', path });
     });
   });
 
-  test('DOCKER_HOST counts where the settings name none, for whoever asks', () => {
+  test('uses DOCKER_HOST unless an address is configured', () => {
     const surroundings = { environment: { DOCKER_HOST: 'unix:///run/env.sock' }, exists: () => true };
     expect(findEngine(undefined, surroundings)).toEqual({ kind: 'socket', path: '/run/env.sock' });
     expect(findEngine('unix:///run/file.sock', surroundings)).toEqual({
@@ -86,12 +86,12 @@ describe('engine address', () => {
     ['tcp://127.0.0.1:2375', 'tcp://127.0.0.1:2375'],
     ['tcp://engine.local', 'tcp://engine.local:2375'],
     ['tcp://[::1]:99', 'tcp://[::1]:99'],
-  ])('%s is understood', (dockerHost, text) => {
+  ])('accepts %s', (dockerHost, text) => {
     expect(addressText(findEngine(dockerHost))).toBe(text);
   });
 
   test.each(['ssh://host', 'npipe:////./pipe/x', 'unix://', 'unix://relative', 'localhost', 'tcp://a:b'])(
-    '%s is refused',
+    'rejects %s',
     (dockerHost) => {
       expect(() => findEngine(dockerHost)).toThrow(
         expect.objectContaining({ code: 'InvalidConfig', message: expect.stringContaining(dockerHost) }),

@@ -14,13 +14,13 @@ import { withPort } from '../../model/address.ts';
 import { engineError, engineHint } from './docker-errors.ts';
 import type { RegistryLogin } from './registry-login.ts';
 
-// The address of the engine: the one in the settings, or the first usual socket that exists.
+// The engine's address: the configured one, or the first well-known socket that exists.
 
 type DirectAddress =
   | { readonly kind: 'socket'; readonly path: string }
   | { readonly kind: 'tcp'; readonly host: string; readonly port: number };
 
-/** An agent connects directly. A command may reach the user's engine through a program. */
+/** Agents connect directly. The CLI may reach the user's engine through a helper program. */
 export type EngineAddress =
   | DirectAddress
   | { readonly kind: 'program'; readonly name: string; readonly connect: () => Duplex };
@@ -32,13 +32,13 @@ const wellKnownSockets = ['/var/run/docker.sock', '/run/podman/podman.sock'] as 
 interface EngineSurroundings {
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly exists: (path: string) => boolean;
-  /** An ordinary user may see root's engine too. */
+  /** An unprivileged user may see root's socket without having access to it. */
   readonly mayUse?: (path: string) => boolean;
 }
 
 /**
- * Finds the engine. If no socket exists, it returns the usual path of Docker, because the engine may start later.
- * @param configured a `unix://` or `tcp://` URL. Undefined: DOCKER_HOST counts
+ * Finds the engine. If no socket exists, returns Docker's default path, because the engine may start later.
+ * @param configured a `unix://` or `tcp://` URL. Defaults to DOCKER_HOST
  * @throws InvalidConfig for any other URL
  */
 export function findEngine(
@@ -57,7 +57,7 @@ export function findEngine(
   return { kind: 'socket', path: found.find((path) => mayUse?.(path)) ?? found[0] ?? wellKnownSockets[0] };
 }
 
-/** The address for messages. */
+/** Formats the address for messages. */
 export function addressText(address: EngineAddress): string {
   if (address.kind === 'program') return address.name;
   return address.kind === 'socket' ? address.path : `tcp://${withPort(address.host, address.port)}`;
@@ -95,18 +95,18 @@ export interface Engine {
    * @throws SkepError; `Unavailable` after the deadline; the caller's reason when its signal aborts
    */
   call<T>(call: EngineCall, work: (docker: Docker, abortSignal: AbortSignal) => Promise<T>): Promise<T>;
-  /** Opens an answer as a stream. The methods of dockerode would keep it all in memory. */
+  /** Streams a response. dockerode's methods would buffer all of it in memory. */
   openStream(
     call: EngineCall,
     path: string,
     query: Readonly<Record<string, string | number>>,
   ): Promise<Readable>;
   /**
-   * Reads a JSON answer, where the method of dockerode accepts no signal.
-   * @param login for a registry
+   * Fetches JSON, for calls whose dockerode method takes no signal.
+   * @param login registry credentials
    */
   getJson<T>(call: EngineCall, path: string, login?: RegistryLogin): Promise<T>;
-  /** Translates an error of a stream. */
+  /** Translates a stream error. */
   translate(error: unknown, what: string): SkepError;
 }
 
@@ -178,10 +178,10 @@ export function connectEngine(options: {
   };
 }
 
-/** Podman closes unused connections after 10 s, and a request at that moment would fail. */
+/** Podman closes idle connections after 10 s, and a request sent at that moment would fail. */
 const idleConnectionMs = 4_000;
 
-/** Opens a connection, without an agent. */
+/** Opens a raw connection, bypassing the HTTP agent. */
 export function openConnection(address: EngineAddress): Duplex {
   if (address.kind === 'program') return address.connect();
   return address.kind === 'socket'
@@ -190,27 +190,27 @@ export function openConnection(address: EngineAddress): Duplex {
 }
 
 type AddRequest = (request: ClientRequest, ...rest: unknown[]) => void;
-/** Node calls this for every request, but its types do not have it. */
+/** Node calls this for every request, but it is missing from Node's types. */
 const { addRequest } = Agent.prototype as unknown as { readonly addRequest: AddRequest };
 
 /**
- * Keeps docker-modem from doing harm:
- * - It prints the options of every request in full depth for a debug line that nobody reads; with the sockets of a busy
- *   agent in it that took most of this process's time.
- * - It follows redirects to any host, and an error there ends this process. So it is never shown where one leads.
- * - It takes the address of an engine apart with a function that Node warns operators of. So it is told of a socket, and
- *   this connects to the address.
- * - It hands sockets over without a listener for errors, and an error that nobody hears ends this process, too.
+ * Works around problems in docker-modem:
+ * - It deep-inspects every request's options for an unused debug line. With a busy agent's sockets, that dominates CPU
+ * time.
+ * - It follows redirects to any host, where an error crashes the process, so we strip the Location header.
+ * - It parses the engine's address with a function that triggers a Node warning, so we pass it a socket path and
+ * connect to the real address here.
+ * - It hands over sockets without an error listener, and an unhandled error also crashes the process.
  */
 export class QuietAgent extends Agent {
   readonly #address: EngineAddress | undefined;
 
   /**
-   * @param idleMs how long an unused connection stays open
-   * @param address where to connect, whatever socket a request names
+   * @param idleMs how long an idle connection stays open
+   * @param address where to connect, overriding the request's socket path
    */
   constructor(idleMs: number = idleConnectionMs, address?: EngineAddress) {
-    // Each program may log in over SSH, and hosts refuse many logins at once.
+    // Each helper process may log in over SSH, and hosts limit concurrent logins.
     const maxSockets = address?.kind === 'program' ? 2 : Infinity;
     super({ keepAlive: true, maxSockets, maxFreeSockets: 16, timeout: idleMs });
     this.#address = address;
@@ -234,8 +234,8 @@ export class QuietAgent extends Agent {
 }
 
 /**
- * Names no API version, so each engine uses its newest one. The number of direct connections has no limit, because the
- * callers limit their requests. `host: undefined` keeps docker-modem from reading DOCKER_HOST itself.
+ * Sets no API version, so each engine uses its latest. Direct connections are unlimited, because callers limit their
+ * own requests. `host: undefined` stops docker-modem from reading DOCKER_HOST itself.
  */
 function dockerodeAt(address: EngineAddress): Docker {
   const agent = new QuietAgent(idleConnectionMs, address.kind === 'socket' ? undefined : address);

@@ -16,11 +16,11 @@ test.each([
   ['Podman, running', { Pid: 7, ExitCode: 0, CanRemove: false }, true],
   ['Podman, ended', { Pid: 0, ExitCode: 0, CanRemove: true }, true],
   ['Podman, refused', { Pid: 0, ExitCode: 127, CanRemove: true }, true],
-])('a process of %s: started is %s', (_, info, isStarted) => {
+])('detects whether an exec process has started (%s): %s', (_, info, isStarted) => {
   expect(hasStarted(info)).toBe(isStarted);
 });
 
-test('a left command is found although the engine learns its number late, and has forgotten another one', async () => {
+test('finds a leftover command even if the engine reports its PID late and another exec is gone', async () => {
   const child = spawn('sleep', ['600'], { env: { PATH: process.env['PATH'], LEFT: 'by-the-last-agent' } });
   onTestFinished(() => void child.kill());
   await once(child, 'spawn');

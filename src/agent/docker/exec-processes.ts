@@ -1,6 +1,6 @@
 /**
- * Watches, signals and ends the processes that exec started in a container. The engine can only start them. So this
- * file uses the process numbers of the host, after it has checked that a process belongs to the container.
+ * Watches, signals and kills exec processes. The engine can only start them, so this module uses host PIDs, after
+ * checking that each process belongs to the container.
  */
 
 import { constants } from 'node:os';
@@ -16,7 +16,7 @@ import { isInContainer, readProc, sessionOf, signalPid } from './host-processes.
 const settleDeadlineMs = 5_000;
 const settlePollMs = 10;
 
-/** Asks about a process until `wanted` is true or the time is over. Returns the last answer. */
+/** Polls an exec until `wanted` returns true or the deadline passes. Returns the last result. */
 export async function inspectUntil(
   engine: Engine,
   exec: Docker.Exec,
@@ -33,8 +33,8 @@ export async function inspectUntil(
 }
 
 /**
- * Whether the process runs or has run. Before the start, Docker reports the status null, and Podman 0. Podman reports
- * an ended process as removable and without a number.
+ * Whether the process is running or has run. Before it starts, Docker reports a null exit code and Podman reports 0.
+ * After it exits, Podman reports it as removable, with no PID.
  */
 export function hasStarted({ Pid: pid, ExitCode: status, CanRemove: isOver }: ExecState): boolean {
   return pid > 0 || isOver === true || (status !== null && status !== 0);
@@ -44,12 +44,12 @@ type ExecState = Pick<Docker.ExecInspectInfo, 'Pid' | 'ExitCode'> & { readonly C
 
 export interface ExecSignaller {
   /**
-   * Sends a signal to the process, if it still runs. Those that end a command go to all its processes, even when the
-   * first one has ended. SIGKILL returns when they have ended.
-   * @throws InvalidRequest for a signal that does not exist; Unavailable when a process is out of reach
+   * Signals the process if it is still running. Terminating signals go to all of the command's processes, even if the
+   * first has exited. SIGKILL resolves once they have exited.
+   * @throws InvalidRequest for an unknown signal; Unavailable when a process is unreachable
    */
   send(signalName: string): Promise<void>;
-  /** The exit status that counts in place of the engine's, because a signal has cut the command short. */
+  /** The exit status that overrides the engine's when a signal terminated the command. */
   forcedStatus(): number | undefined;
 }
 
@@ -57,7 +57,7 @@ export function execSignaller(engine: Engine, exec: Docker.Exec, id: string): Ex
   const { signal } = new AbortController();
   let known: { readonly pid: number; readonly processes: CommandProcesses } | undefined;
 
-  /** Undefined when the process has ended. */
+  /** Returns undefined if the process has exited. */
   async function find(signalName: string): Promise<typeof known> {
     if (known !== undefined) return known;
     const { Pid: pid, Running: running } = await inspectUntil(engine, exec, signal, hasStarted);
@@ -87,7 +87,7 @@ export function execSignaller(engine: Engine, exec: Docker.Exec, id: string): Ex
   };
 }
 
-/** If the process cannot be seen, it has ended or runs on another host. */
+/** A process that is not visible has either exited or runs on another host. */
 async function refuseIfRunning(engine: Engine, exec: Docker.Exec, signalName: string): Promise<void> {
   const { signal } = new AbortController();
   const { Running: running } = await inspectUntil(engine, exec, signal, () => true);
@@ -101,12 +101,12 @@ async function refuseIfRunning(engine: Engine, exec: Docker.Exec, signalName: st
   );
 }
 
-// An agent that was killed leaves processes of exec behind. Nobody can read their output any more. The next agent finds
-// them by an environment variable.
+// A killed agent leaves exec processes behind, with nothing reading their output. The next agent finds them by an
+// environment variable.
 
-/** The time for a shell to save its history. */
+/** Gives a shell time to save its history. */
 const hangUpGraceMs = 1_000;
-/** How often, and how many times, it looks for the variables of a process. */
+/** The interval and number of attempts for reading a process's environment. */
 const stepMs = 20;
 const stepsMax = 25;
 
@@ -132,7 +132,7 @@ export async function endLeftExecs(engine: Engine, id: string, options: Options)
   return { ended: left.length, unknown };
 }
 
-/** The numbers of the commands that run. 0: the engine does not know it yet. */
+/** Returns the PIDs of running execs, with 0 where the engine does not know the PID yet. */
 async function execPids(engine: Engine, id: string, signal: AbortSignal): Promise<number[]> {
   const call = { what: `list the exec sessions of container ${id.slice(0, 12)}`, signal };
   const execs = await engine
@@ -141,7 +141,7 @@ async function execPids(engine: Engine, id: string, signal: AbortSignal): Promis
       return ((info as { ExecIDs?: string[] | null }).ExecIDs ?? []).map((exec) => docker.getExec(exec));
     })
     .catch(unlessGone);
-  // Docker learns the number of a process a moment after the process has started.
+  // Docker learns the PID shortly after the process starts.
   const isKnown = ({ Running, Pid }: Docker.ExecInspectInfo): boolean => !Running || Pid > 0;
   const states = await Promise.all(
     (execs ?? []).map((exec) => inspectUntil(engine, exec, signal, isKnown).catch(unlessGone)),
@@ -154,8 +154,8 @@ function unlessGone(error: unknown): undefined {
 }
 
 /**
- * The variables of a process; none when it has ended, or this host cannot see it. While a process starts another program,
- * the kernel shows an empty environment. So that is no answer, and gives undefined if it lasts.
+ * Returns a process's environment, or an empty list if it has exited or is not visible from this host. The kernel shows
+ * an empty environment during execve, so this retries, and returns undefined if it stays empty.
  */
 async function readEnvironment(
   pid: number,

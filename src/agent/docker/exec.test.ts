@@ -33,11 +33,11 @@ test.each([
   [refused('permission denied'), 126, 'stderr', 126],
   ['executable file not found', 126, 'stdout', 126],
   ['fine\n', 0, 'stdout', 0],
-])('%j with status %i is %s and %i', async (text, status, stream, shown) => {
+])('%j with status %i goes to %s with status %i', async (text, status, stream, shown) => {
   expect(await through(text, status)).toEqual([stream, shown]);
 });
 
-test("what Podman adds of its own plumbing is left out, and nothing of a command's", async () => {
+test("drops Podman's attach error after a failed start, but never filters a command's output", async () => {
   const plumbing = 'Error: read unixpacket @->/proc/self/fd/13/attach: read: connection reset by peer\n';
   const refusal = podman('open executable: Permission denied: OCI permission denied');
   const shown = async (...texts: string[]): Promise<string> => {

@@ -15,7 +15,7 @@ import { noteLeft, refuseMoreLeft } from './left-execs.ts';
 // When the engine cannot start a command, it writes the reason as if the command had written it, and reports status
 // 126.
 
-/** The texts of Docker, then those of Podman 4.3. */
+/** Docker's message, then Podman 4.3's. */
 const refusal =
   /^OCI runtime exec failed: |^Error: .*: OCI (?:runtime attempted to invoke a command that was not found|permission denied|runtime error)/;
 const missing = /executable file (?:\S+ )?not found|no such file or directory/i;
@@ -27,7 +27,7 @@ const notFound = 127;
 interface RefusalReader {
   /** The same output, but with the engine's error on stderr. A terminal has only one stream. */
   read(output: AsyncIterable<Frame>): AsyncGenerator<Frame>;
-  /** Changes 126 to 127 when the command does not exist, as POSIX wants it. */
+  /** Maps 126 to 127 if the command does not exist, as POSIX requires. */
   statusOf(status: number | undefined): number | undefined;
 }
 
@@ -53,18 +53,18 @@ export function refusalReader(): RefusalReader {
   };
 }
 
-/** The time for a shell to save its history. */
+/** Gives a shell time to save its history. */
 const hangUpGraceMs = 1_000;
 /**
- * The keys with which a client leaves the program at the engine. The engine holds the first key back until the next one comes. Its default
- * is Ctrl-P, which people use for the last command. Ctrl-@ only sets a mark, so nobody notices the delay.
+ * The engine's detach key sequence. The engine buffers the first key until the next arrives. The default starts with
+ * Ctrl-P, which recalls the previous command. Ctrl-@ only sets a mark, so the delay goes unnoticed.
  */
 export const detachKeys = 'ctrl-@,ctrl-^';
 
 /**
- * Starts a process. If the command is missing, it exits with status 127; if it cannot be run, with 126. The reason is
- * then on stderr. When the signal aborts, the process is killed, because nothing else would end it.
- * @throws NotRunning when the container has ended; ResourceNotFound when there is none
+ * Starts a process. It exits with 127 if the command is missing, or 126 if it cannot be run, with the reason on stderr.
+ * Aborting the signal kills the process, because nothing else would stop it.
+ * @throws NotRunning if the container has exited; ResourceNotFound if it does not exist
  */
 export async function execIn(engine: Engine, id: string, options: ExecOptions): Promise<ProcessStream> {
   const { signal, tty } = options;
@@ -76,7 +76,7 @@ export async function execIn(engine: Engine, id: string, options: ExecOptions): 
     docker.getContainer(id).exec({ ...processOptions({ ...options, args }), abortSignal }),
   );
   const connection = await start(engine, exec, what, id, options);
-  // Sizes are set in order. The engine delays the first one until the process has started.
+  // Resizes run in order. The engine delays the first until the process has started.
   let sized: Promise<void> =
     options.size === undefined ? Promise.resolve() : setSize(engine, exec, options.size);
   const refusal = refusalReader();
@@ -113,7 +113,7 @@ async function start(
   try {
     return await engine.call({ what, signal }, (_, abortSignal) => exec.start({ ...how, abortSignal }));
   } catch (error) {
-    // The engine may have started the process anyway, and nobody would read from it.
+    // The engine may have started the process anyway, with nothing reading its output.
     if (signal.aborted) void endExec(engine, execSignaller(engine, exec, id), id, tty);
     throw error;
   }
@@ -134,10 +134,10 @@ function processOptions(options: ExecOptions): Docker.ExecCreateOptions {
   };
 }
 
-/** Engines from this API version on (Docker 23) can start a process with a terminal size. */
+/** Since this API version (Docker 23), an exec can start with a terminal size. */
 const sizedApiMinor = 42;
 
-/** Whether the size comes only after the start, and the container has a shell that can wait for it. */
+/** Whether the terminal size can only be set after the start, and the container has a shell to wait for it. */
 async function startsWithoutSize(engine: Engine, id: string, signal: AbortSignal): Promise<boolean> {
   const what = `prepare a terminal in container ${id.slice(0, 12)}`;
   const { ApiVersion: version } = await engine.getJson<{ ApiVersion: string }>({ what, signal }, '/version');
@@ -146,16 +146,16 @@ async function startsWithoutSize(engine: Engine, id: string, signal: AbortSignal
   const { State: state } = await engine.call({ what, signal }, (docker, abortSignal) =>
     docker.getContainer(id).inspect({ abortSignal }),
   );
-  // A link is not followed, because it would lead out of the container.
+  // Do not follow a symlink, which would resolve outside the container.
   return lstatSync(`/proc/${state.Pid}/root/bin/sh`, { throwIfNoEntry: false }) !== undefined;
 }
 
-/** The size from the first moment on, for engines that support it. */
+/** The initial terminal size, for engines that support it. */
 function consoleSize({ size, tty }: ExecOptions): { ConsoleSize?: [number, number] } {
   return tty && size !== undefined ? { ConsoleSize: [size.rows, size.columns] } : {};
 }
 
-/** If the size cannot be set, the process has probably just ended. That is no reason to end the console. */
+/** A failed resize probably means the process has just exited, so it does not close the console. */
 async function setSize(engine: Engine, exec: Docker.Exec, size: TerminalSize): Promise<void> {
   const signal = new AbortController().signal;
   try {
@@ -173,9 +173,8 @@ async function exitCode(engine: Engine, exec: Docker.Exec, signal: AbortSignal):
 }
 
 /**
- * A shell gets a hang-up first, as after any lost connection, and is then killed. A process without a terminal is
- * usually a check that took too long. This can happen often, so it must not leave zombies. False: it may
- * still run.
+ * Kills an exec. A shell gets SIGHUP first, as on any disconnect. A process without a terminal is usually a timed-out
+ * check, which can be frequent and must not leave zombies. Returns false if it may still be running.
  */
 async function endExec(engine: Engine, signaller: ExecSignaller, id: string, tty: boolean): Promise<boolean> {
   try {

@@ -10,7 +10,7 @@ import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { silentLog } from '../../base/log.ts';
 import { dockerRuntime } from './docker-runtime.ts';
 
-test('no container is made before the files that its volume got from the image are on the disk', async () => {
+test('creates no container until the files copied from the image to its volume are synced', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-fill-'));
   const created: string[] = [];
   const engine = createServer(({ method, url = '' }, response) => {

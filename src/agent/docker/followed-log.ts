@@ -1,42 +1,41 @@
 /**
- * Mends a log that is followed. After Docker 20.10 has rotated the file, it repeats lines: those that the new file had
- * when it was first read to its end, at worst all of them. And every Docker leaves out whole files when the reader is
- * too slow. It also ends with the container, although the reader has not had the last lines yet. A file has 10 MB
- * (container-spec.ts).
+ * Repairs a followed log. After a rotation, Docker 20.10 repeats the lines that were in the new file when it first
+ * reached the end, at worst all of them. All Docker versions skip whole files if the reader is too slow, and close the
+ * stream when the container exits, even with lines unread. Each file holds 10 MB (container-spec.ts).
  */
 import type { Message } from './log-messages.ts';
 
-/** More lines than fit into one file, because each needs at least 71 bytes there. */
+/** More lines than fit in one log file, where each takes at least 71 bytes. */
 const rememberedMax = 150_000;
-/** What a gap looks like: the next message is so much younger, but it came at once. */
+/** A gap is suspected when a message is this much newer than the previous one but arrives immediately. */
 const jumpMs = 100;
-/** A gap comes at most once in a file. A check may cost as much as reading the whole log. */
+/** There is at most one gap per file, and a check can cost as much as reading the whole log. */
 const bytesPerCheck = 8_000_000;
 
-/** The messages of one stream, in the order of their time. */
+/** The messages of one stream, in timestamp order. */
 interface Passed {
-  /** The times of what was passed on. */
+  /** Timestamps of the forwarded messages. */
   stamps: number[];
-  /** The engine tells the time exactly. Otherwise different lines may have the same time. */
+  /** Whether timestamps have nanosecond precision. If not, different lines may share one. */
   isExact: boolean;
   last: { readonly stamp: number; readonly isEnd: boolean; readonly isRepeated: boolean };
 }
 
-/** Recognises messages that came before. A line that a workload writes twice has two times, so both are new. */
+/** Detects duplicate messages. A line that a workload writes twice has two timestamps, so both are kept. */
 export class Repeats {
   readonly #streams = new Map<Message['stream'], Passed>();
 
-  /** Whether the message came before. It costs next to nothing while there are no repeats. */
+  /** Whether the message was already seen. Very cheap while there are no duplicates. */
   has({ stream, stamp, isEnd }: Message): boolean {
     const passed = this.#of(stream);
     const { last } = passed;
     passed.isExact ||= stamp % 1_000 !== 0;
-    // All parts of a long line have the same time.
+    // All parts of a long line share a timestamp.
     const isPart = !last.isEnd && stamp === last.stamp;
     const isRepeated = isPart ? last.isRepeated : passed.isExact && includes(passed.stamps, stamp);
     passed.last = { stamp, isEnd, isRepeated };
     if (isRepeated || isPart) return isRepeated;
-    // The clock was set back, so the times begin anew.
+    // The clock was set back, so start over.
     if (stamp < (passed.stamps.at(-1) ?? stamp)) passed.stamps = [];
     const { stamps } = passed;
     stamps.push(stamp);
@@ -65,22 +64,24 @@ function includes(sorted: readonly number[], wanted: number): boolean {
   return sorted[from] === wanted;
 }
 
-/** Notices where messages may be missing. Only the engine can tell whether they are. */
+/** Detects possible gaps. Only the engine can confirm them. */
 export class Jumps {
   readonly #since: number;
   #last: { readonly at: number; readonly cameAt: number } | undefined;
   #unchecked = 0;
-  /** Until so much was read, only a jump of twice this length is checked. */
+  /**
+   * The last jump checked. Until `bytesPerCheck` more bytes are read, only jumps at least twice as long are checked.
+   */
   #checkedMs = 0;
 
-  /** @param since when the following began. What is older comes from files that are still open, and is complete. */
+  /** @param since when following started. Older messages come from files that are still open, so none are missing. */
   constructor(since: number) {
     this.#since = since;
   }
 
   /**
-   * A message that is left out.
-   * @param now by the monotonic clock
+   * Records a skipped message.
+   * @param now monotonic time
    */
   skipped({ at, body }: Message, now: number): void {
     this.#last = { at, cameAt: now };
@@ -93,8 +94,8 @@ export class Jumps {
   }
 
   /**
-   * Whether to ask the engine for messages between the last one and this one.
-   * @param now by the monotonic clock
+   * Whether to query the engine for messages between the previous one and this one.
+   * @param now monotonic time
    */
   isSuspicious(message: Message, now: number): boolean {
     const last = this.#last;
@@ -109,9 +110,9 @@ export class Jumps {
   }
 }
 
-/** Where each stream ended when it was followed. The second reading begins a little before that. */
+/** Tracks where each followed stream ended. The second read starts slightly earlier. */
 class Ends {
-  /** The last message, and how many had its time. */
+  /** The last message, and how many messages shared its timestamp. */
   readonly #streams = new Map<Message['stream'], { readonly last: Message; parts: number }>();
   #first: Message | undefined;
 
@@ -122,7 +123,7 @@ class Ends {
     else this.#streams.set(message.stream, { last: message, parts: 1 });
   }
 
-  /** Whether the message was passed on, or is older than the tail that was asked for. Ask once for each. */
+  /** Whether the message was already forwarded or predates the requested tail. Call once per message. */
   covers({ stream, stamp, at }: Message): boolean {
     const end = this.#streams.get(stream);
     if (end?.last.stamp === stamp) return end.parts-- > 0;
@@ -137,13 +138,13 @@ interface Following {
   /** Whether the engine has messages between these two, or had them and has removed them. */
   hasBetween(before: Message, after: Message): Promise<boolean>;
   /**
-   * Reads the log again when the following has ended.
-   * @param last the last message so far, which comes again
+   * Rereads the log after the followed stream ends.
+   * @param last the last message so far, which is returned again
    */
   rest(last: Message | undefined): AsyncIterable<Message>;
 }
 
-/** Leaves out repeats, marks the first message after a gap, and adds what is missing at the end. */
+/** Drops duplicates, marks the first message after a gap, and appends messages missed at the end. */
 export async function* mended(
   messages: AsyncIterable<Message>,
   following: Following,
@@ -176,10 +177,9 @@ export async function* mended(
 }
 
 /**
- * Whether something stands between two messages of a log, which is read again from the first of them. The engine may
- * have removed the file with that one.
- *
- * @param log in its order, without repeats
+ * Whether there are messages between `before` and `after`. The log is reread from `before`, whose file the engine may
+ * have removed.
+ * @param log the messages in order, without duplicates
  */
 export async function hasBetween(
   log: AsyncIterable<Message>,
@@ -190,7 +190,7 @@ export async function hasBetween(
   let isPast = false;
   for await (const message of log) {
     if (isSame(message, before)) isPast = true;
-    // By now the engine may have removed both. Then nobody can tell.
+    // The engine may have removed both by now, in which case there is no way to know.
     else if (isSame(message, after) || message.at > after.at) return false;
     else if (isPast || message.at > before.at) return true;
   }

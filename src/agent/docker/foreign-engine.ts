@@ -1,4 +1,4 @@
-/** Reads what the engine holds for Swarm and Compose. */
+/** Reads the engine's Swarm and Compose resources. */
 
 import { constants } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
@@ -87,7 +87,9 @@ export function foreignEngine({ dockerHost, clock, log }: DockerRuntimeOptions):
   };
 }
 
-/** `docker cp` shows a secret as an empty file, and an image may have no `cat`. So this reads the mount of the process. */
+/**
+ * Reads a secret through the process's mounts, because `docker cp` returns an empty file and the image may lack `cat`.
+ */
 async function readSecret(pid: number, secret: string): Promise<Uint8Array> {
   const mounts = (await readFile(`/proc/${pid}/mountinfo`, 'utf8'))
     .split('\n')
@@ -100,7 +102,7 @@ async function readSecret(pid: number, secret: string): Promise<Uint8Array> {
   const file = await open(`/proc/${pid}/root${path}`, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const facts = await file.stat();
-    // The container could have put a link into the path, and that would lead to a file of the host.
+    // The container could have placed a symlink in the path that points to a host file.
     const minor = (facts.dev & 0xff) | ((facts.dev >>> 12) & 0xfff00);
     if (`${(facts.dev >>> 8) & 0xfff}:${minor}` !== device || !facts.isFile() || facts.size > secretMaxBytes)
       throw new Error(`${path} is not the file that Swarm has mounted`);

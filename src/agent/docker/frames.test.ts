@@ -9,7 +9,7 @@ const header = (stream: number, length: number): Buffer => {
   return bytes;
 };
 
-/** Bytes in pieces of the given lengths, over and over. */
+/** Yields `bytes` in chunks, cycling through `lengths`. */
 async function* inPieces(bytes: Uint8Array, lengths: readonly number[]): AsyncGenerator<Uint8Array> {
   for (let at = 0, piece = 0; at < bytes.length; piece++) {
     const length = lengths[piece % lengths.length] ?? bytes.length;
@@ -34,7 +34,7 @@ describe('demultiplex', () => {
     }),
   );
 
-  test('gives back the frames, however the bytes arrive', async () => {
+  test('returns the frames regardless of chunk boundaries', async () => {
     await fc.assert(
       fc.asyncProperty(frames, pieces, async (sent, lengths) => {
         const bytes = Buffer.concat(
@@ -52,12 +52,12 @@ describe('demultiplex', () => {
   test.each([
     ['a stream of another kind', Buffer.from('plain text of a terminal')],
     ['a frame without end', header(1, 2 ** 31)],
-  ])('refuses %s', async (_, bytes) => {
+  ])('rejects %s', async (_, bytes) => {
     await expect(all(demultiplex(inPieces(bytes, [3])))).rejects.toMatchObject({ code: 'Internal' });
   });
 });
 
-test('what the engine says of a log that it cannot read is the reason', async () => {
+test("throws the engine's error message for an unreadable log", async () => {
   const text = Buffer.from('error decoding log message: unexpected EOF\n');
   const bytes = Buffer.concat([header(3, text.length), text]);
   await expect(all(demultiplex(inPieces(bytes, [5])))).rejects.toThrow(
@@ -66,7 +66,7 @@ test('what the engine says of a log that it cannot read is the reason', async ()
 });
 
 describe('jsonLines', () => {
-  test('gives back the objects, however the bytes arrive', async () => {
+  test('returns the objects regardless of chunk boundaries', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.json()), pieces, async (texts, lengths) => {
         const bytes = Buffer.from(texts.map((text) => `${text}\r\n`).join('\n'));
@@ -76,7 +76,7 @@ describe('jsonLines', () => {
     );
   });
 
-  test('takes a last line without its end', async () => {
+  test('accepts a last line without a newline', async () => {
     expect(await all(jsonLines(inPieces(Buffer.from('{"a":1}\n{"a":2}'), [4])))).toEqual([
       { a: 1 },
       { a: 2 },
@@ -86,7 +86,7 @@ describe('jsonLines', () => {
   test.each([
     ['what is no JSON', '<html>\n'],
     ['a line without end', 'x'.repeat(1_048_577)],
-  ])('refuses %s', async (_, text) => {
+  ])('rejects %s', async (_, text) => {
     await expect(all(jsonLines(inPieces(Buffer.from(text), [65_536])))).rejects.toMatchObject({
       code: 'Internal',
     });

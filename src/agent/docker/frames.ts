@@ -1,7 +1,4 @@
-/**
- * Reads the two stream formats of the engine: stdout and stderr in one connection, and JSON objects, one in each line.
- * The memory that they use is limited.
- */
+/** Parses the engine's two stream formats, multiplexed stdout/stderr and JSON lines, with bounded memory. */
 import { SkepError } from '../../base/core/errors.ts';
 
 export interface Frame {
@@ -10,13 +7,13 @@ export interface Frame {
 }
 
 const headerBytes = 8;
-/** A frame with the reason why the engine could not continue, such as a log that it cannot read. */
+/** The frame type for engine errors, such as an unreadable log. */
 const engineFailure = 3;
 /** Docker writes at most 32 KiB in one frame. Podman writes a whole log line. */
 const maxFrameBytes = 16 * 1_048_576;
 const maxJsonBytes = 1_048_576;
 
-/** Splits a stream into its frames. Throws `Internal` when it has another format. */
+/** Splits a stream into frames. Throws `Internal` if it is malformed. */
 export async function* demultiplex(source: AsyncIterable<Uint8Array>): AsyncGenerator<Frame> {
   const buffer = new ByteQueue();
   for await (const chunk of source) {
@@ -31,7 +28,7 @@ export async function* demultiplex(source: AsyncIterable<Uint8Array>): AsyncGene
         const reason = frame.toString('utf8', headerBytes).trim();
         throw new SkepError('Internal', `the container engine reported an error: ${reason}`);
       }
-      // 0 is typed input that a terminal shows, so it counts as output.
+      // Stream 0 is input echoed by a terminal, so treat it as stdout.
       yield { stream: header[0] === 2 ? 'stderr' : 'stdout', data: frame.subarray(headerBytes) };
     }
   }
@@ -46,7 +43,7 @@ function frameLength(header: Buffer): number {
   );
 }
 
-/** Reads JSON lines and skips empty ones. Throws when a line is not JSON or has no end. */
+/** Reads JSON lines, skipping empty ones. Throws if a line is invalid or too long. */
 export async function* jsonLines(source: AsyncIterable<Uint8Array>): AsyncGenerator<unknown> {
   const decoder = new TextDecoder();
   let rest = '';
@@ -70,7 +67,7 @@ function parse(line: string): unknown {
   }
 }
 
-/** Collects bytes, and joins chunks only when a piece needs several. */
+/** Buffers bytes, concatenating chunks only when a read spans several. */
 class ByteQueue {
   #chunks: Buffer[] = [];
   #length = 0;

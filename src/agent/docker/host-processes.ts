@@ -1,4 +1,4 @@
-/** The processes of containers, by their numbers on this host. */
+/** Inspects and signals container processes by their host PIDs. */
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { constants } from 'node:os';
 import { basename } from 'node:path';
@@ -8,26 +8,26 @@ import { runShortProgram } from '../../base/short-program.ts';
 import { cgroupDirectories, parseCgroupMounts, parseCgroupPaths } from '../core/cgroup-directories.ts';
 import { type CommandProcess, type ProcessTraits, withDescendants } from '../core/command-ending.ts';
 
-/** The processes of a command belong to the process session that its first one began; see setsid(2). */
+/** A command's processes belong to the session started by its first process; see setsid(2). */
 export interface ProcessSession {
-  /** The first process. It may have ended. */
+  /** The first process, which may have exited. */
   readonly leader: number;
-  /** With the dead ones that a member has yet to collect. */
+  /** Includes zombies that a member has not reaped yet. */
   list(): CommandProcess[];
-  /** Process 1 of the container. */
+  /** The host PID of the container's PID 1. */
   init(): number | undefined;
 }
 
 export function sessionOf(leader: number, containerId: string): ProcessSession {
   const listFile = listFileOf(leader, containerId);
   const isInside = (pid: number): boolean => isInContainer(pid, containerId);
-  // Under Podman 4 a command without a terminal begins no session. Its descendants count in any case.
+  // On Podman 4, a command without a terminal starts no session. Its descendants are included either way.
   const isFirst = ({ pid, session, state }: Member): boolean =>
     (session === leader || pid === leader) && state !== 'Z' && isInside(pid);
   return {
     leader,
     list() {
-      // A control group does not list the dead, and some kernels keep no lists of children.
+      // A cgroup does not list zombies, and some kernels do not list a process's children.
       const isListed = listFile !== undefined && existsSync('/proc/thread-self/children');
       const pids = isListed
         ? pidsIn(listFile).flatMap((pid) => [pid, ...childrenOf(pid)])
@@ -71,13 +71,13 @@ export function traitsOf(pid: number): ProcessTraits {
 
 export const waitsForChild = (pid: number): boolean => readProc(`${pid}/wchan`) === 'do_wait';
 
-/** Sets these limits to 0. For a process of another user that needs CAP_SYS_RESOURCE. */
+/** Sets the named resource limits to 0. Requires CAP_SYS_RESOURCE for another user's process. */
 export async function confine(pid: number, names: readonly string[]): Promise<void> {
   const limits = names.map((name) => `--${name}=0`);
   await runShortProgram('prlimit', [`--pid=${pid}`, ...limits], { deadlineMs: 10_000 });
 }
 
-/** Does nothing when the process has ended. Throws `InvalidRequest` for an unknown signal. */
+/** Does nothing if the process has exited. Throws `InvalidRequest` for an unknown signal. */
 export function signalPid(pid: number, name: string): void {
   try {
     process.kill(pid, name as NodeJS.Signals);
@@ -90,14 +90,14 @@ export function signalPid(pid: number, name: string): void {
   }
 }
 
-/** Also false when the process has just ended, or the engine runs on another host. */
+/** Also false if the process has just exited or the engine is remote. */
 export function isInContainer(pid: number, containerId: string): boolean {
   return readProc(`${pid}/cgroup`).includes(containerId);
 }
 
 /**
- * The file in which the kernel lists the processes of the container. Undefined when the first process has ended. Then
- * all processes of the host are read.
+ * Returns the container's cgroup.procs path, or undefined if the leader has exited. Callers then scan all host
+ * processes.
  */
 function listFileOf(leader: number, containerId: string): string | undefined {
   const paths = parseCgroupPaths(readProc(`${leader}/cgroup`));
@@ -113,7 +113,7 @@ const numbers = (words: readonly string[]): number[] =>
 
 export const readProc = (name: string): string => read(`/proc/${name}`);
 
-/** '' when the file is gone. The kernel makes these files when they are read, so it is cheaper to read them at once. */
+/** Returns '' if the file is gone. The kernel generates these files on demand, so a synchronous read is cheaper. */
 const read = (path: string): string => orElse(() => readFileSync(path, 'utf8'), '');
 
 function orElse<T>(get: () => T, whenGone: T): T {

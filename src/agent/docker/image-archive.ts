@@ -1,6 +1,6 @@
 /**
- * Reads what `docker save` writes, in its old layout or in that of OCI. The list of images may come last, so all files go
- * into one temporary file first. Layers are found by their hash, so no path of the archive is ever opened.
+ * Reads `docker save` archives in the legacy or OCI layout. The image list may come last, so all files are first
+ * spooled to one temporary file. Layers are looked up by hash, so no path from the archive is ever opened.
  */
 import { posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -12,10 +12,10 @@ import type { ImageArchive, SavedImage } from '../../model/image-content.ts';
 import { ArchiveFiles, type Bytes, blobAt, type KnownLayers, NoFile, unpacked } from './archive-files.ts';
 
 /**
- * Throws `InvalidRequest` when the archive is broken.
- * @param what the archive, for messages
- * @param folder for the temporary file
- * @param known these layers of an OCI archive are passed over. The others are added to it
+ * Throws `InvalidRequest` if the archive is corrupt.
+ * @param what names the archive in messages
+ * @param folder the directory for the temporary file
+ * @param known layers to skip in an OCI archive. New layers are added to it
  */
 export async function readArchive(
   source: Bytes,
@@ -49,7 +49,7 @@ export async function readArchive(
   }
 }
 
-/** Whether `readArchive` has read the whole archive, and found no whole image in it. */
+/** Whether `readArchive` read the entire archive but found no complete image. */
 export const lacksParts = (error: unknown): boolean =>
   error instanceof SkepError && error.cause instanceof NoImage;
 
@@ -88,7 +88,10 @@ const ociSchema = z.object({
   config: descriptorSchema.optional(),
 });
 
-/** Docker writes both lists. Only that of OCI has all platforms of an image, and only its own is always complete. */
+/**
+ * Docker writes both manifest.json and the OCI index. Only the index has all of an image's platforms, and only
+ * manifest.json is always complete.
+ */
 async function imagesOf(files: ArchiveFiles): Promise<SavedImage[]> {
   const images: SavedImage[] = [];
   for (const { Config, RepoTags } of (await files.json(
@@ -113,7 +116,7 @@ async function imagesOf(files: ArchiveFiles): Promise<SavedImage[]> {
   return images;
 }
 
-/** An index lists all platforms, also those whose layers were not saved. So one whole image is enough. */
+/** An index also lists platforms whose layers were not saved, so one complete image is enough. */
 async function ociImages(
   files: ArchiveFiles,
   digest: string,
@@ -132,7 +135,7 @@ async function ociImages(
       failure = error;
     }
   }
-  // Build tools store notes about an image beside it, for a platform that they call unknown.
+  // Build tools store attestations alongside an image, under the platform "unknown".
   const real = images.filter(({ platform }) => !platform.startsWith('unknown/'));
   if (real.length === 0) throw failure;
   return real;

@@ -1,4 +1,4 @@
-/** Engines that give no config. test/contract/runtime-docker-layers.test.ts has one that does. */
+/** Tests engines that fail to return a config. See test/contract/runtime-docker-layers.test.ts for a working one. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -11,7 +11,7 @@ import { systemClock as clock } from '../../base/node/system-clock.ts';
 import { connectEngine } from './engine.ts';
 import { askConfig } from './image-config.ts';
 
-/** @param resolve answers the question about the config. Undefined: the engine has no builder */
+/** @param resolve handles the config request. Omit it for an engine without a builder */
 async function ask(resolve?: (stream: ServerHttp2Stream) => void, signal = new AbortController().signal) {
   const folder = mkdtempSync(join(tmpdir(), 'skep-builder-'));
   const path = join(folder, 'socket');
@@ -34,7 +34,7 @@ async function ask(resolve?: (stream: ServerHttp2Stream) => void, signal = new A
   return await askConfig(connectEngine({ address: { kind: 'socket', path }, clock, log }), 'web:1', signal);
 }
 
-test('the config is found between the other fields of the answer', async () => {
+test('extracts the config from a response with other fields', async () => {
   const config = Buffer.alloc(300, 'config');
   const message = Buffer.concat([
     Buffer.from('00000001350a016412ac02', 'hex'),
@@ -49,11 +49,11 @@ test.each<[string, Parameters<typeof ask>[0]]>([
   ['returned no image configuration', (stream) => stream.end()],
   ['too large', (stream) => stream.end(Buffer.alloc(9_000_000))],
   ['config of image web:1', (stream) => stream.session?.destroy()],
-])('an engine without an answer is an error: %s', async (reason, resolve) => {
+])('fails when the engine returns no config: %s', async (reason, resolve) => {
   await expect(ask(resolve)).rejects.toThrow(reason);
 });
 
-test('Ctrl-C ends the wait for a builder that is silent', async () => {
+test('Ctrl-C cancels the wait for an unresponsive builder', async () => {
   const stop = new AbortController();
   await expect(ask(() => stop.abort(new Error('stopped')), stop.signal)).rejects.toThrow('stopped');
 });

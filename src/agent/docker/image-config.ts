@@ -1,7 +1,7 @@
 /**
- * Asks Docker's builder for the config of an image, as `docker buildx` does. `inspect` does not give its exact bytes, and
- * `save` and `push` give them only after all layers. BuildKit speaks gRPC. Its two calls here need few fields, so this
- * writes and reads them itself.
+ * Fetches an image's config from Docker's builder, as `docker buildx` does. `inspect` does not return the exact bytes,
+ * and `save` and `push` send them only after all layers. The two BuildKit gRPC calls need few fields, so they are
+ * encoded and decoded by hand.
  */
 import { randomUUID } from 'node:crypto';
 import { request } from 'node:http';
@@ -11,12 +11,12 @@ import { configMaxBytes } from '../../model/image-content.ts';
 import { type Engine, openConnection } from './engine.ts';
 
 const deadlineMs = 5_000;
-/** A message of gRPC begins with a flag and its length. */
+/** A gRPC message starts with a flag and its length. */
 const frameBytes = 5;
 
 /**
- * The caller must check the hash. Throws when the engine has no BuildKit.
- * @param name a tag that the engine has. It would ask the registry of any other
+ * The caller must verify the hash. Throws if the engine has no BuildKit.
+ * @param name a local tag. For any other, the engine would query the registry
  */
 export function askConfig(engine: Engine, name: string, signal: AbortSignal): Promise<Buffer> {
   return engine.call({ what: `read the config of image ${name}`, signal, deadlineMs }, async (_, inner) => {
@@ -62,7 +62,7 @@ async function resolveConfig(connection: Duplex, name: string, signal: AbortSign
     return stream.on('error', () => undefined).end(message);
   };
   try {
-    // BuildKit answers only during a build. This one is empty and stays out of the history. It ends with the connection.
+    // BuildKit responds only during a build. This empty build is kept out of the history and ends with the connection.
     const [ref, noCache, isInternal] = [textField(1, build), textField(8, ''), Buffer.from([11 << 3, 1])];
     call('/moby.buildkit.v1.Control/Solve', ref, noCache, isInternal);
     const [image, mode] = [textField(1, name), textField(3, 'local')];
@@ -75,7 +75,7 @@ async function resolveConfig(connection: Duplex, name: string, signal: AbortSign
   }
 }
 
-/** Empty when the call has failed. */
+/** Returns an empty buffer if the call failed. */
 async function messageIn(answer: AsyncIterable<Buffer>): Promise<Buffer> {
   const parts: Buffer[] = [];
   let bytes = 0;
@@ -87,10 +87,10 @@ async function messageIn(answer: AsyncIterable<Buffer>): Promise<Buffer> {
   return Buffer.concat(parts).subarray(frameBytes);
 }
 
-/** Protobuf writes a number with seven bits in each byte, the lowest first. */
+/** Encodes a protobuf varint: seven bits per byte, least significant first. */
 const varint = (value: number): number[] =>
   value < 128 ? [value] : [(value & 127) | 128, ...varint(value >>> 7)];
-/** The wire type of a field that begins with its length. */
+/** The wire type of a length-delimited field. */
 const withLength = 2;
 
 function textField(number: number, text: string): Buffer {
@@ -98,7 +98,7 @@ function textField(number: number, text: string): Buffer {
   return Buffer.concat([Buffer.from([(number << 3) | withLength, ...varint(data.length)]), data]);
 }
 
-/** All fields up to that one must have a length. */
+/** Reads a bytes field. All preceding fields must be length-delimited. */
 function bytesField(message: Buffer, number: number): Buffer {
   let at = 0;
   const next = (): number => {

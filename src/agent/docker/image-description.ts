@@ -6,7 +6,7 @@ import { isNoAnswer } from '../engine.ts';
 import { unlessMissing } from './docker-errors.ts';
 import type { Engine } from './engine.ts';
 
-/** Times are in nanoseconds. 0 means that the image does not say. */
+/** Durations are in nanoseconds. 0 means unset. */
 export type EngineHealthcheck = { readonly Test?: string[] | null } & Readonly<
   Partial<Record<'Interval' | 'Timeout' | 'Retries' | 'StartPeriod' | 'StartInterval', number>>
 >;
@@ -36,7 +36,7 @@ export interface ImageAnswer {
     readonly Healthcheck?: EngineHealthcheck | null;
     readonly Shell?: readonly string[] | null;
   } | null;
-  /** Podman has it here. */
+  /** Podman reports the health check here. */
   readonly Healthcheck?: EngineHealthcheck | null;
   /** Where the image is from. Only since Docker 29.2. */
   readonly Identity?: { readonly Pull?: readonly unknown[]; readonly Build?: readonly unknown[] };
@@ -50,10 +50,10 @@ interface ContainerAnswer {
 }
 
 const rememberedMax = 512;
-/** By the id of the image, whose content never changes. */
+/** Cached by image ID, since image content is immutable. */
 const remembered = new WeakMap<Engine, Map<string, Promise<Description>>>();
 
-/** The same answer, with what the engine has left out. */
+/** Fills in the fields that the engine omitted from an inspect result. */
 export async function described(engine: Engine, answer: ImageAnswer): Promise<ImageAnswer> {
   if (answer.Os !== '' || answer.Descriptor === undefined) return answer;
   const known = remembered.get(engine) ?? new Map<string, Promise<Description>>();
@@ -70,14 +70,14 @@ function unlessAway(error: unknown): undefined {
   if (isNoAnswer(error)) throw error;
 }
 
-/** A container gets the settings of its image. This one never starts. */
+/** Reads an image's settings from a container that inherits them and is never started. */
 function inspectWithContainer(engine: Engine, id: string): Promise<Description> {
   const name = `skep-look-${id.slice(-64, -48)}`;
-  // All who wait share the answer, so none of them may cancel the question. It has a deadline.
+  // Callers share the request, so none of them may cancel it. It has its own deadline.
   const call = { what: `read the settings of image ${id}`, signal: new AbortController().signal };
   return engine.call(call, async (docker, abortSignal) => {
     const remove = () => docker.getContainer(name).remove({ v: true, abortSignal }).catch(unlessMissing);
-    // An agent that died may have left one.
+    // A crashed agent may have left this container behind.
     await remove();
     const settings = { name, Image: id, Cmd: ['none'], HostConfig: { NetworkMode: 'none' } };
     const made = await docker.createContainer({ ...settings, abortSignal });

@@ -15,10 +15,10 @@ import { readWhole } from './image-reading.ts';
 import { restoreImage } from './image-restoring.ts';
 import { findImage, idOf } from './image-store.ts';
 
-/** The engine names the layers of one image at a time, so only the newest images are compared. */
+/** Listing layers takes one request per image, so only the newest images are compared. */
 const comparedMax = 256;
 
-/** @param folder for temporary files */
+/** @param folder the directory for temporary files */
 export function imageEngine({ dockerHost, clock, log }: DockerRuntimeOptions, folder: string): ImageEngine {
   const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
   return {
@@ -42,7 +42,7 @@ export function imageEngine({ dockerHost, clock, log }: DockerRuntimeOptions, fo
         (await findImage(engine, names.copyOf, signal));
       if (found === undefined) return undefined;
       await tagImage(engine, found.Id, tagsOf(names), signal);
-      // It may have come a moment ago, from `docker build` or from an agent that ended before its sync.
+      // The image may have just arrived from `docker build`, or from an agent that exited before syncing it.
       await syncImages(engine, signal);
       return idOf(found.Id);
     },
@@ -83,7 +83,7 @@ async function findOriginal(
   return own?.id === content.id ? found : undefined;
 }
 
-/** In full, because Podman gives a short name the registry `localhost`. */
+/** Returns fully qualified names, because Podman prefixes short names with `localhost`. */
 const tagsOf = ({ copyOf, tag }: ImageNames): string[] =>
   [copyName(copyOf), tag].filter((name) => name !== undefined).map(fullImageName);
 
@@ -93,7 +93,7 @@ async function copiesOf(
   signal: AbortSignal,
 ): Promise<ImageCopies> {
   const info = await askInfo(engine, signal);
-  // There the id is the hash of a manifest.
+  // In the containerd store, an image ID is the hash of a manifest.
   const hasOtherIds = hasContainerdStore(info);
   const copies: ImageCopies['copies'] = [];
   for (const image of images) {
@@ -108,7 +108,7 @@ async function copiesOf(
   return { store: `${info.Name}:${info.DockerRootDir}`, copies };
 }
 
-/** An engine uses a layer again only on top of the same layers. */
+/** An engine reuses a layer only on top of the same parent layers. */
 async function baseOf(
   engine: Engine,
   { layers }: ImageContent,

@@ -1,4 +1,4 @@
-/** Gives the engine an image without the layers that it has. Each kind of store has its own way to leave them out. */
+/** Loads an image into the engine, omitting layers it already has. How they are omitted depends on the image store. */
 import { hash } from 'node:crypto';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -31,7 +31,8 @@ export async function loadImage(
   if (leftOut.length > 0 && hasContainerdStore(await askInfo(engine, signal)))
     return await tagImage(engine, await loadOnBlobs(engine, content, layers, signal), tags, signal);
   const files = {
-    // Podman wants a file for each layer, but reads it only if it lacks the layer. Then the hash is wrong.
+    // Podman requires a file for each layer, but reads it only if it lacks the layer, in which case the hash check
+    // fails.
     ...Object.fromEntries(leftOut.map((path) => [path, ''])),
     ...describingFiles(content, tags),
   };
@@ -43,7 +44,7 @@ function describingFiles({ id, config, layers }: ImageContent, tags: readonly st
   return { [Config]: config, 'manifest.json': JSON.stringify([{ Config, RepoTags: tags, Layers }]) };
 }
 
-/** Gives `use` a tar with the whole image, which every engine loads. */
+/** Calls `use` with a tar of the complete image that any engine can load. */
 export async function packImage(
   archive: ImageArchive,
   tags: readonly string[],
@@ -60,7 +61,7 @@ export async function packImage(
     },
   }));
   const tar = pack();
-  // The reader gets the error too, but may not have begun.
+  // The reader also gets the error, but may not have started yet.
   tar.on('error', () => undefined);
   const writing = writeArchive(tar, layers, describingFiles(content, tags)).catch((error: Error) =>
     tar.destroy(error),
@@ -87,8 +88,9 @@ export async function tagImage(
 }
 
 /**
- * An OCI archive may lack files that the containerd store has. The store also takes one that lacks others, and then cannot
- * save the image for another cell. So the image has no name until it is known to be whole. Returns its id.
+ * An OCI archive may omit blobs that the containerd store has. The store also accepts archives with other blobs
+ * missing, but then cannot export the image to another cell, so the image stays untagged until it is known to be
+ * complete. Returns its ID.
  */
 async function loadOnBlobs(
   engine: Engine,
@@ -130,7 +132,7 @@ async function loadOnBlobs(
       'a layer was not transferred because the container engine appeared to have it, but it is now missing',
     );
   } catch (error) {
-    // With a name, it was here before.
+    // A tagged image was already here, so keep it.
     await inspect()
       .then(({ RepoTags }) => !RepoTags?.length && removeImage(engine, id, signal))
       .catch(() => undefined);
@@ -169,7 +171,7 @@ export async function requireLoaded(answer: Readable): Promise<void> {
   }
 }
 
-/** The manifest comes last, so the engine loads nothing from an archive that ends early. */
+/** The manifest comes last, so the engine loads nothing from a truncated archive. */
 async function writeArchive(
   tar: ReturnType<typeof pack>,
   layers: readonly LayerData[],

@@ -15,7 +15,7 @@ import { openPushEndpoint, type PushTaker } from './push-endpoint.ts';
 const reachDeadlineMs = 10_000;
 const tag = 'temporary';
 
-/** The archive may lack the known layers. Throws when the engine cannot give the image in this way. */
+/** The archive may omit known layers. Throws if the engine cannot push the image to this process. */
 export async function readByPush(
   engine: Engine,
   { Id, RootFS }: ImageAnswer,
@@ -30,7 +30,7 @@ export async function readByPush(
   const ended = new AbortController();
   const endpoint = await openPushEndpoint({
     onBegun: begun.resolve,
-    // Docker asks by the hash of a compressed form, and only about layers that it has pushed or pulled before.
+    // Docker queries by compressed digest, and only for layers it has pushed or pulled before.
     has: (digest) => !wanted.includes(digest) || files.byDigest.has(digest),
     async take(upload, data) {
       await add(upload, data);
@@ -41,7 +41,7 @@ export async function readByPush(
   try {
     await mustReach(engine, endpoint, signal);
     const { pushed } = await withTag(engine, id, endpoint, async (name) => {
-      // Docker pushes the top layers first and the config last. With the config here, the push can end early.
+      // Docker pushes the top layers first and the config last. Fetching the config now lets the push end early.
       const config = await askConfig(engine, name, signal).catch(() => signal.throwIfAborted());
       if (config !== undefined) await files.add('config', Readable.from([config]));
       const running = isWhole()
@@ -50,7 +50,7 @@ export async function readByPush(
       await Promise.race([begun.promise, running]);
       return { pushed: running };
     });
-    // No push completes. What has arrived by its end shows whether it has worked.
+    // The push never completes. Success depends only on which blobs arrived.
     await pushed?.catch(() => signal.throwIfAborted());
     return files.archive([await files.image(files.byDigest.get(id), [])]);
   } catch (error) {
@@ -63,8 +63,8 @@ export async function readByPush(
 }
 
 /**
- * Docker compresses several layers at once, and an upload does not name its layer. One that begins like a known layer
- * waits while others run, and so takes no CPU time from them.
+ * Docker compresses several layers concurrently, and uploads do not identify their layer. An upload that starts like a
+ * known layer waits for the others, so it does not compete with them for CPU.
  */
 function newLayersFirst(files: ArchiveFiles, known: KnownLayers): PushTaker['take'] {
   const heads = new Set([...known.values()].map(({ head }) => head));
@@ -85,19 +85,22 @@ function newLayersFirst(files: ArchiveFiles, known: KnownLayers): PushTaker['tak
   };
 }
 
-/** An engine on another host or in a virtual machine has another loopback. What listens there must not get the image. */
+/**
+ * An engine on another host or in a VM has its own loopback interface. Whatever listens there must not receive the
+ * image.
+ */
 async function mustReach(engine: Engine, endpoint: LoopbackRegistry, signal: AbortSignal): Promise<void> {
   const { host, login } = endpoint;
   await engine.call({ what: `reach ${host}`, signal, deadlineMs: reachDeadlineMs }, (docker, abortSignal) => {
     const logIn = (serveraddress: string) => docker.checkAuth({ ...login, serveraddress, abortSignal });
-    // Podman logs in without TLS only under this name.
+    // Podman allows a login without TLS only for `localhost`.
     return logIn(host).catch(() => logIn(host.replace('127.0.0.1', 'https://localhost')));
   });
   if (!endpoint.wasReached())
     throw new Error("the container engine cannot reach this machine's loopback interface");
 }
 
-/** The image has a name at the endpoint while `use` runs. */
+/** Tags the image for the endpoint while `use` runs. */
 async function withTag<T>(
   engine: Engine,
   id: string,

@@ -1,4 +1,4 @@
-/** Reads an image of the engine: all of it, or at first only the layers that are new. */
+/** Reads an image from the engine, either in full or starting with only its new layers. */
 import type { IncomingMessage } from 'node:http';
 import { gatheredBody } from '../../base/buffers.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -12,7 +12,7 @@ import { findImage } from './image-store.ts';
 
 interface Reading {
   readonly image: string;
-  /** For temporary files. */
+  /** The directory for temporary files. */
   readonly folder: string;
   readonly known?: KnownLayers;
   readonly signal: AbortSignal;
@@ -22,7 +22,7 @@ export async function readWhole(engine: Engine, reading: Reading): Promise<Image
   return await save(engine, await mustFind(engine, reading), reading);
 }
 
-/** Reads the known layers only when somebody asks for one. It adds those that it reads to `known`. */
+/** Reads known layers only on demand. Adds the layers it reads to `known`. */
 export async function readNewLayers(engine: Engine, reading: Required<Reading>): Promise<ImageArchive> {
   const found = await mustFind(engine, reading);
   const saveAll = async (): Promise<ImageArchive> => {
@@ -31,7 +31,7 @@ export async function readNewLayers(engine: Engine, reading: Required<Reading>):
     for (const [name, layer] of known) reading.known.set(name, layer);
     return archive;
   };
-  // The containerd store saves without a copy. After a push it would name the image as one from a registry.
+  // The containerd store saves without making a copy, and a push would mark the image as coming from a registry.
   const part = await (found.Descriptor === undefined ? tryPush : save)(engine, found, reading);
   if (part === undefined) return await saveAll();
   let whole: Promise<ImageArchive> | undefined;
@@ -54,7 +54,7 @@ function ifLeftOut(error: unknown): undefined {
   if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
 }
 
-/** The engine compresses what it pushes, and that takes about four times as long as to save it. */
+/** A push compresses layers, which takes about four times as long as saving them. */
 function isMostlyKnown({ RootFS, Size = 0 }: ImageAnswer, known: KnownLayers): boolean {
   return bytesOf((RootFS?.Layers ?? []).flatMap((digest) => known.get(digest) ?? [])) > 0.75 * Size;
 }
@@ -64,7 +64,7 @@ async function tryPush(
   found: ImageAnswer,
   reading: Required<Reading>,
 ): Promise<ImageArchive | undefined> {
-  // A push needs a tag for a moment, and the engine deletes an image with its last tag.
+  // A push needs a temporary tag, and removing an image's last tag deletes the image.
   if (!found.RepoTags?.length || !isMostlyKnown(found, reading.known)) return undefined;
   try {
     return await (await import('./image-push.ts')).readByPush(engine, found, reading);
@@ -90,7 +90,7 @@ async function save(
 ): Promise<ImageArchive> {
   const call = { what: `save image ${image}`, signal, deadlineMs: engineDeadlineMs };
   const stream = await engine.openStream(call, `/images/${found.Id}/get`, {});
-  // The reader gets the error too, but may not have begun.
+  // The reader also gets the error, but may not have started yet.
   stream.on('error', () => undefined);
   try {
     const tar = gatheredBody(stream as IncomingMessage, pieceBytes);

@@ -1,4 +1,4 @@
-/** Gives the engine an image from a backup of the cluster. */
+/** Loads an image from a cluster backup into the engine. */
 import { SkepError } from '../../base/core/errors.ts';
 import { fullImageName, isExact } from '../../model/image-name.ts';
 import { copyName } from '../images/core/copy-name.ts';
@@ -10,11 +10,11 @@ import { uploadTar } from './upload-tar.ts';
 
 interface SavedImage {
   readonly id: string;
-  /** As definitions name it. The tar may know only some of them. */
+  /** The names that definitions use. The tar may contain only some of them. */
   readonly names: readonly string[];
 }
 
-/** @param tar it is opened only if the engine lacks the image */
+/** @param tar opened only if the engine lacks the image */
 export async function restoreImage(
   engine: Engine,
   { id, names }: SavedImage,
@@ -29,7 +29,7 @@ export async function restoreImage(
       tar(),
       signal,
     );
-  // The containerd store gives an image another id.
+  // The containerd store assigns a different image ID.
   for (const name of [id, ...tags]) {
     const found = await findImage(engine, name, signal);
     if (found === undefined) continue;

@@ -1,4 +1,4 @@
-/** What the engine knows about images: those of this host, and what a registry has under a name. */
+/** Inspects, lists and removes the images in the engine's store. */
 
 import { hash } from 'node:crypto';
 import type { HeldImage } from '../../api/images/image-shapes.ts';
@@ -40,14 +40,15 @@ async function inspectImage(
     return await described(engine, await engine.getJson<ImageAnswer>(call, `/images/${image}/json`));
   } catch (error) {
     if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
-    // A name such as `a//b` changes the path, and the engine answers with a redirect. A pull then says what is wrong.
+    // A name such as `a//b` changes the path, so the engine responds with a redirect. The pull then reports the real
+    // error.
     const status = engineStatus((error as Error).cause) ?? 0;
     if (status >= 300 && status < 400) return undefined;
     throw error;
   }
 }
 
-/** Remembers the ports of the images that the engine was asked about last. */
+/** Caches the exposed ports of recently inspected images. */
 export class ExposedPorts {
   readonly #engine: Engine;
   readonly #known = new Map<string, readonly ExposedPort[]>();
@@ -73,7 +74,7 @@ export class ExposedPorts {
   }
 }
 
-/** It asks by the id of the image, because its name may lead to another one by now. */
+/** Looks up the container's image by ID, because its tag may have moved. */
 export async function imageHealthcheck(
   engine: Engine,
   id: string,
@@ -117,17 +118,20 @@ export async function heldImage(
   };
 }
 
-/** It is the same on every engine, whereas the containerd store makes other ids. Undefined: the engine names no layers. */
+/**
+ * Returns a fingerprint that is the same on every engine, unlike IDs in the containerd store. Undefined if the engine
+ * lists no layers.
+ */
 function fingerprintOf({ RootFS, Created = '', Config }: ImageAnswer): string | undefined {
   if (!RootFS?.Layers?.length) return undefined;
   const { Env, Entrypoint, Cmd, User, WorkingDir } = Config ?? {};
   const settings = [Env, Entrypoint, Cmd, User, WorkingDir].map((one) => (one?.length ? one : null));
-  // For an image without a time, engines send nothing or the year 1.
+  // For an image without a creation time, engines send nothing or the year 1.
   const made = Math.max(0, Date.parse(Created) || 0);
   return hash('sha256', JSON.stringify([RootFS.Layers, made, settings]));
 }
 
-/** An image has a digest of a repository once it was pulled from there or pushed. Some engines give one to all images. */
+/** An image gets a repository digest when it is pulled or pushed, but some engines give every image one. */
 function isFromRegistry(found: ImageAnswer, image: string): boolean {
   const { Id, RepoTags } = found;
   // A pushed image is named after its own id.
@@ -140,10 +144,13 @@ function isFromRegistry(found: ImageAnswer, image: string): boolean {
 const repoDigestOf = ({ RepoDigests }: ImageAnswer, image: string): string | undefined =>
   RepoDigests?.find((name) => repositoryOf(name) === repositoryOf(image))?.split('@')[1];
 
-/** An import names its image as soon as it has made it. */
+/** An import tags its image right after creating it. */
 const importMs = 60_000;
 
-/** Docker says so since 29.2. Before that, the containerd store has only traces of a load, a build and an import. */
+/**
+ * Docker reports an image's origin since 29.2. For older containerd stores, infer it from traces of a load, build or
+ * import.
+ */
 function wasMadeHere({
   Identity,
   Descriptor,
@@ -187,12 +194,13 @@ export async function listImages(engine: Engine, signal: AbortSignal): Promise<r
 /** Podman leaves out `sha256:` in some answers. */
 export const idOf = (id: string): string => imageIdOf(id) ?? id;
 
-/** The engine refuses if a container uses the image, or if it has names in several repositories. */
+/** Returns false if the engine refuses because a container uses the image or it is tagged in several repositories. */
 export async function removeImage(engine: Engine, id: string, signal: AbortSignal): Promise<boolean> {
   const tags = (await findImage(engine, id, signal))?.RepoTags ?? [];
   return await engine.call({ what: `remove image ${id}`, signal }, async (docker, abortSignal) => {
     try {
-      // It also refuses an image with two tags, as a pushed one has. With force, Podman would remove containers too.
+      // The engine also refuses if the image has two tags, as pushed images do. With force, Podman would remove
+      // containers too.
       if (tags.length > 1 && tags.some(isCopyName)) {
         const users = await docker.listContainers({ all: true, filters: { ancestor: [id] }, abortSignal });
         if (users.length > 0) return false;

@@ -1,4 +1,4 @@
-/** The volumes that the engine makes for the `VOLUME`s of an image. */
+/** The anonymous volumes that the engine creates for an image's `VOLUME`s. */
 import type Docker from 'dockerode';
 import type { Container } from '../core/container.ts';
 import { engineStatus } from './docker-errors.ts';
@@ -7,7 +7,10 @@ import type { Engine } from './engine.ts';
 /** The engine deletes the files before it answers. */
 const removeDeadlineMs = 600_000;
 
-/** Both engines give them 64 random digits as a name. So one that a later container mounts by name counts too. */
+/**
+ * Both engines name anonymous volumes with 64 random hex digits, so this also finds those that a later container mounts
+ * by name.
+ */
 export function imageVolumesOf({ Mounts }: Docker.ContainerInspectInfo): Pick<Container, 'imageVolumes'> {
   const imageVolumes = (Mounts ?? [])
     .flatMap(({ Name: name = '', Source: source, Destination: target }) =>

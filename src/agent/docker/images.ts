@@ -1,7 +1,4 @@
-/**
- * Makes sure that an image is on this host, and pulls it if it is not. agent/images.ts makes sure that each image is
- * pulled only once.
- */
+/** Pulls an image if it is not on this host. agent/images.ts ensures that each image is pulled only once. */
 
 import { addAbortSignal, type Readable } from 'node:stream';
 import { promisify } from 'node:util';
@@ -25,9 +22,9 @@ import { fromSources, type Way } from './registry-sources.ts';
 type PullOptions = Parameters<Runtime['ensureImage']>[1];
 
 /**
- * Resolves when the image is here, with its id if it was pulled.
- * @param onFound receives what the engine says about it
- * @throws ResourceNotFound, InvalidRequest or Unavailable with the reason of the registry
+ * Resolves once the image is present, with its ID if it was pulled.
+ * @param onFound receives the inspect result
+ * @throws ResourceNotFound, InvalidRequest or Unavailable, with the registry's reason
  */
 export async function ensureImage(
   engine: Engine,
@@ -43,7 +40,7 @@ export async function ensureImage(
   try {
     await pull(engine, image, options);
   } catch (error) {
-    // Healing must not depend on a registry that is down.
+    // A registry outage must not block recovery.
     if (held === undefined || !(error instanceof StartError && error.retryable)) throw error;
     engine.log.warn('image.not_renewed', { image, reason: error.message });
     return undefined;
@@ -55,15 +52,15 @@ export async function ensureImage(
     await nameByTag(engine, pulled.Id, image, signal);
     return idOf(pulled.Id);
   } catch (error) {
-    // The image is here, and that is what counts.
+    // The pull succeeded, so this error is not fatal.
     engine.log.warn('image.not_named', { image, reason: messageOf(error) });
     return undefined;
   }
 }
 
 /**
- * A pull by digest gives the image no tag. With its tag, people recognise it in lists, and the host has something to run
- * under the plain name while the registry is away. A tag that exists stays where it is.
+ * A pull by digest leaves the image untagged. Tagging makes it recognisable in lists, and lets the host run it by name
+ * during a registry outage. An existing tag is not moved.
  */
 async function nameByTag(engine: Engine, id: string, image: string, signal: AbortSignal): Promise<void> {
   const { name, tag, digest } = splitImage(image);
@@ -73,14 +70,14 @@ async function nameByTag(engine: Engine, id: string, image: string, signal: Abor
 }
 
 async function tagImage(engine: Engine, id: string, image: string, signal: AbortSignal): Promise<void> {
-  // Podman would give a short name the registry `localhost`.
+  // Podman would prefix a short name with `localhost`.
   const { name: repo, tag = 'latest' } = splitImage(fullImageName(image));
   await engine.call({ what: `tag image ${image}`, signal }, (docker, abortSignal) =>
     docker.getImage(id).tag({ repo, tag, abortSignal }),
   );
 }
 
-/** The engine has named the image after the mirror or the relay that it came from. */
+/** Retags an image that the engine named after the mirror or relay it came from. */
 async function rename(engine: Engine, pulledAs: string, image: string, signal: AbortSignal): Promise<void> {
   const { name, digest } = splitImage(image);
   const { Id = pulledAs, RepoDigests } = (await findImage(engine, pulledAs, signal)) ?? {};
@@ -104,10 +101,7 @@ function notHere(image: string): StartError {
   });
 }
 
-/**
- * One line of a pull. If it has an error, the pull has failed, although the status was 200. Newer engines may leave out
- * `error`.
- */
+/** One line of pull progress. An error means the pull failed despite status 200. Newer engines may omit `error`. */
 interface Progress {
   readonly errorDetail?: { readonly message?: string };
   readonly error?: string;
@@ -120,7 +114,7 @@ async function pull(engine: Engine, image: string, options: PullOptions): Promis
   onProgress?.(pullBegun);
   const { name, tag = 'latest', digest } = splitImage(image);
   let unasked: string | undefined;
-  // The image may need no login, so the pull begins even while no server answers.
+  // The image may not need credentials, so try the pull even if no server responds.
   const sources = await options.sources?.().catch((error: unknown) => void (unasked = messageOf(error)));
   try {
     await fromSources(engine, { what, signal, image, sources: sources ?? [] }, async (way) => {
@@ -189,7 +183,7 @@ async function openPull(
       docker.createImage({ fromImage, tag: digest ?? tag, ...common }),
     )) as Readable;
   }
-  // Podman wants TLS on loopback too, except in its own API. That one tells no progress.
+  // Podman requires TLS even on loopback, except through its native API, which reports no progress.
   relay.watch(onLine);
   const request = {
     method: 'POST',

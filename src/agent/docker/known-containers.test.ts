@@ -7,7 +7,7 @@ const listed = (State = 'running', IPAddress = '172.17.0.2'): Listed =>
   ({ Id: 'f00', State, NetworkSettings: { Networks: { bridge: { IPAddress } } } }) as unknown as Listed;
 
 interface Bench {
-  /** When the main process started. Undefined: it has ended. */
+  /** The main process's start time, or undefined if it has exited. */
   process: string | undefined;
   cgroup: string;
   readonly known: KnownContainers;
@@ -24,7 +24,7 @@ function bench(): Bench {
   return it;
 }
 
-test('an answer counts while the list shows the same and the same process lives', () => {
+test('returns the cached container while its list entry and process are unchanged', () => {
   const { known } = bench();
   expect(known.recall(listed())).toBeUndefined();
   known.learn(listed(), container);
@@ -37,7 +37,7 @@ test.each([
   ['it was paused', listed('paused'), 'first'],
   ['it has ended', listed('exited'), 'first'],
   ['it has another address', listed('running', '172.17.0.3'), 'first'],
-])('the engine is asked again when %s', (_, now, process) => {
+])('a cached container is invalidated when %s', (_, now, process) => {
   const it = bench();
   it.known.learn(listed(), container);
   it.process = process;
@@ -48,7 +48,7 @@ test.each([
   ['has ended since the list', { ...container, state: 'exited', pid: 0 } as Container, '0::/docker/f00'],
   ['was paused since the list', { ...container, isPaused: true }, '0::/docker/f00'],
   ['runs on another host', container, '0::/system.slice/cron.service'],
-])('nothing is remembered of a container that %s', (_, answer, cgroup) => {
+])('does not cache a container that %s', (_, answer, cgroup) => {
   const it = bench();
   it.known.learn(listed(), container);
   it.cgroup = cgroup;
@@ -56,14 +56,14 @@ test.each([
   expect(it.known.recall(listed())).toBeUndefined();
 });
 
-test('a container that was read for another reason is read again for the next list', () => {
+test('forget removes a container from the cache', () => {
   const { known } = bench();
   known.learn(listed(), container);
   known.forget('f00');
   expect(known.recall(listed())).toBeUndefined();
 });
 
-test('a container that is missing in a list is forgotten', () => {
+test('evicts a container that is no longer listed', () => {
   const { known } = bench();
   known.learn(listed(), container);
   known.keepOnly([]);

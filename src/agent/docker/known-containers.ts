@@ -1,18 +1,18 @@
 /**
- * Remembers the answers of the engine about containers that run. To list 50 containers then takes one question instead
- * of 51. An answer counts as long as the list shows the same and the same main process lives.
+ * Caches inspect results for running containers, so listing 50 containers takes one request instead of 51. A result
+ * stays valid while the container's list entry and main process are unchanged.
  */
 import { readFileSync } from 'node:fs';
 import type Docker from 'dockerode';
 import type { Container } from '../runtime.ts';
 
-/** What the list says about a container. */
+/** A container's list entry. */
 export type Listed = Pick<Docker.ContainerInfo, 'Id' | 'State' | 'NetworkSettings'>;
 
 interface Answer {
   readonly container: Container;
   readonly listed: string;
-  /** When its main process started. */
+  /** The main process's start time. */
   readonly process: string;
 }
 
@@ -20,19 +20,19 @@ export class KnownContainers {
   readonly #read: (path: string) => string;
   readonly #answers = new Map<string, Answer>();
 
-  /** @param read reads a file of /proc */
+  /** @param read reads a file in /proc */
   constructor(read = (path: string): string => readFileSync(path, 'utf8')) {
     this.#read = read;
   }
 
-  /** The last answer about this container. Undefined: ask the engine. */
+  /** Returns the cached container, or undefined if it must be inspected. */
   recall(listed: Listed): Container | undefined {
     const answer = this.#answers.get(listed.Id);
     if (answer === undefined || answer.listed !== shownIn(listed)) return undefined;
     return this.#processOf(answer.container) === answer.process ? answer.container : undefined;
   }
 
-  /** @param listed what the list said before the engine was asked, so the next list shows a later change */
+  /** @param listed the list entry from before the inspect, so the next list reveals any later change */
   learn(listed: Listed, container: Container): void {
     const isSteady = listed.State === 'running' && container.state === 'running' && !container.isPaused;
     const process = isSteady && this.#isHere(container) ? this.#processOf(container) : undefined;
@@ -40,7 +40,7 @@ export class KnownContainers {
     else this.#answers.set(listed.Id, { container, listed: shownIn(listed), process });
   }
 
-  /** Forgets containers that do not exist any more. */
+  /** Evicts containers that no longer exist. */
   keepOnly(listed: readonly Listed[]): void {
     const ids = new Set(listed.map(({ Id }) => Id));
     for (const id of this.#answers.keys()) if (!ids.has(id)) this.#answers.delete(id);
@@ -50,7 +50,7 @@ export class KnownContainers {
     this.#answers.delete(id);
   }
 
-  /** With an engine on another host, the process number belongs to some other process. */
+  /** With a remote engine, the PID refers to an unrelated local process. */
   #isHere({ id, pid }: Container): boolean {
     try {
       return this.#read(`/proc/${pid}/cgroup`).includes(id);
@@ -59,11 +59,11 @@ export class KnownContainers {
     }
   }
 
-  /** When the main process started, because the system uses process numbers again. Undefined: it has ended. */
+  /** Returns the main process's start time, which guards against PID reuse, or undefined if it has exited. */
   #processOf({ pid }: Container): string | undefined {
     try {
       const stat = this.#read(`/proc/${pid}/stat`);
-      // The name of the command comes before and may contain anything.
+      // Skip the command name, which may contain any character.
       const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
       return fields[0] === 'Z' ? undefined : fields[19];
     } catch {

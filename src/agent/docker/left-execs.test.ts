@@ -9,10 +9,10 @@ import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { silentLog } from '../../base/log.ts';
 import { dockerRuntime } from './docker-runtime.ts';
 
-/** Above the highest number that Linux gives to a process. */
+/** Above the highest possible Linux PID. */
 const unseenPid = 2 ** 22 + 1;
 
-test('a check that hangs leaves three processes at most, and runs again when they have ended', async () => {
+test('a hanging check leaves at most three processes, and runs again once they exit', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-engine-'));
   let [started, isRunning] = [0, true];
   const server = createServer(({ method }, response) => {

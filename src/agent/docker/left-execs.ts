@@ -1,12 +1,12 @@
-/** Commands that timed out and that this host could not end, as in gVisor. Each repetition would leave one more. */
+/** Tracks timed-out commands that this host could not kill, as under gVisor. Each rerun would leak another process. */
 import type Docker from 'dockerode';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Engine } from './engine.ts';
 import { inspectUntil } from './exec-processes.ts';
 
-/** One that hangs for ever must not keep a later one from passing. */
+/** A single hung run must not prevent later runs from passing. */
 const leftMax = 3;
-/** Nothing says when a container is gone, so the oldest entries make room. */
+/** Container removal is not reported here, so the oldest entries are evicted. */
 const commandsMax = 256;
 
 const left = new Map<string, Set<Docker.Exec>>();
@@ -20,7 +20,7 @@ export function noteLeft(id: string, args: readonly string[], exec: Docker.Exec)
   if (left.size > commandsMax) left.delete(oldest);
 }
 
-/** Throws `ResourceConflict` while too many earlier runs of the command continue. */
+/** Throws `ResourceConflict` while too many earlier runs of the command are still running. */
 export async function refuseMoreLeft(
   engine: Engine,
   id: string,
@@ -31,7 +31,7 @@ export async function refuseMoreLeft(
   if (execs === undefined || execs.size < leftMax) return;
   for (const exec of execs) {
     const info = await inspectUntil(engine, exec, signal, () => true).catch((error: unknown) => {
-      // The engine forgets a command some minutes after its end.
+      // The engine forgets an exec a few minutes after it exits.
       if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
       throw error;
     });

@@ -15,7 +15,7 @@ async function linesOf(log: string, chunkBytes: number): Promise<string[]> {
   return lines;
 }
 
-test.each([7, 100_000])('the log of a terminal gives its lines, in chunks of %i bytes', async (size) => {
+test.each([7, 100_000])('splits a TTY log into lines when read in chunks of %i bytes', async (size) => {
   const long = 'x'.repeat(16_384);
   const log = ['grüß\r\n', '\r\n', `at ${time}\r\n`, long, 'end\r\n', '$ ']
     .map((text) => time + text)
@@ -23,7 +23,7 @@ test.each([7, 100_000])('the log of a terminal gives its lines, in chunks of %i 
   expect(await linesOf(log, size)).toEqual(['grüß', '', `at ${time}`, `${long}end`, '$ ']);
 });
 
-test('a line that the engine has not split loses nothing', async () => {
+test('preserves a long line that the engine has not split', async () => {
   const line = 'a b'.repeat(70_000);
   expect((await linesOf(`${time}${line}\r\n`, 9_000)).join('')).toBe(line);
 });

@@ -1,14 +1,14 @@
-/** The messages of a log. The engine sends them in frames, but as plain text when the container has a terminal. */
+/** Splits a log into messages. The engine sends frames, or plain text if the container has a terminal. */
 import { demultiplex, type Frame } from './frames.ts';
 
-/** Docker ends a message here if no line has ended. The next one follows without a separator. */
+/** Docker splits longer lines at this size. The next message follows without a separator. */
 const messageBytes = 16_384;
 /** Docker replaces each byte that is not UTF-8 with three, so a message can be that much longer. */
 const messageMaxBytes = 4 * messageBytes;
 const time = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{9}Z /;
 const digitZero = 0x30;
 
-/** Text begins with the year, and a frame with the number of its stream. So nobody has to ask the engine. */
+/** Detects the format without querying the engine: text starts with the year, and a frame with its stream number. */
 export async function* logFrames(source: AsyncIterable<Uint8Array>): AsyncGenerator<Frame> {
   const chunks = source[Symbol.asyncIterator]();
   const first = await chunks.next();
@@ -29,14 +29,14 @@ async function* splitText(source: AsyncIterable<Uint8Array>): AsyncGenerator<Fra
       rest = rest.subarray(end);
     }
     if (rest.length <= messageMaxBytes) continue;
-    // Another engine may not split long lines. The rest of the line gets the same time.
+    // Other engines may not split long lines. The rest of the line gets the same timestamp.
     yield { stream: 'stdout', data: rest };
     rest = rest.subarray(0, rest.indexOf(' ') + 1);
   }
   if (rest.length > 0) yield { stream: 'stdout', data: rest };
 }
 
-/** 0: it is not complete yet. */
+/** Returns 0 if the message is incomplete. */
 function endOfMessage(text: Buffer): number {
   const lineEnd = text.indexOf('\n') + 1;
   const full = text.indexOf(' ') + 1 + messageBytes;

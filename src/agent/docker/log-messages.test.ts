@@ -20,14 +20,14 @@ async function lines(...frames: readonly Frame[]): Promise<LogLine[]> {
   return read;
 }
 
-test('a frame is a line, with its time to the millisecond', async () => {
+test('converts a frame to a line with a millisecond timestamp', async () => {
   expect(await lines(frame('hello world\n'), frame('\n', 'stderr'))).toEqual([
     { at, stream: 'stdout', text: 'hello world' },
     { at, stream: 'stderr', text: '' },
   ]);
 });
 
-test('[diego 334] pieces of one line are joined, each stream for itself, at the time of the first', async () => {
+test("[diego 334] joins partial lines per stream, using the first part's timestamp", async () => {
   const later = '2026-01-02T03:04:06Z';
   const read = await lines(frame('one '), frame('other\n', 'stderr'), frame('two\n', 'stdout', later));
   expect(read).toEqual([
@@ -36,16 +36,16 @@ test('[diego 334] pieces of one line are joined, each stream for itself, at the 
   ]);
 });
 
-test('[diego 334] a character that lies across two pieces stays whole', async () => {
+test('[diego 334] preserves a character split across two frames', async () => {
   const bytes = Buffer.from('a€b\n');
   expect((await lines(frame(bytes.subarray(0, 2)), frame(bytes.subarray(2))))[0]?.text).toBe('a€b');
 });
 
-test('a line that never ends is shown at the end of the log, and says so', async () => {
+test('emits an unterminated line at the end of the log, with an empty line ending', async () => {
   expect(await lines(frame('half'))).toEqual([{ at, stream: 'stdout', text: 'half', ending: '' }]);
 });
 
-test('[diego 334] an endless line is cut between characters', async () => {
+test('[diego 334] splits an overlong line at a character boundary', async () => {
   const piece = '€'.repeat(5_461);
   const read = await lines(...Array.from({ length: 6 }, () => frame(piece)), frame('\n'));
   expect(read.map(({ text }) => text).join('')).toBe(piece.repeat(6));
@@ -53,11 +53,11 @@ test('[diego 334] an endless line is cut between characters', async () => {
   expect(read.map(({ goesOn }) => goesOn)).toEqual([true, undefined]);
 });
 
-test('a carriage return before the end of the line is a part of the ending', async () => {
+test('treats CRLF as the line ending', async () => {
   expect(await lines(frame('dos\r\n'))).toEqual([{ at, stream: 'stdout', text: 'dos', ending: '\r\n' }]);
 });
 
-test('a time that cannot be read is none', async () => {
+test('uses 0 for an invalid timestamp', async () => {
   expect(await lines(frame('x\n', 'stdout', 'yesterday'))).toEqual([{ at: 0, stream: 'stdout', text: 'x' }]);
 });
 
@@ -77,7 +77,7 @@ test.each<[string, boolean[], number, boolean, number | undefined]>([
   ['fewer lines than asked for', [true, true], 5, true, 0],
   ['a line without its end yet', [true, true, false], 1, false, 2],
   ['an empty log', [], 3, true, 0],
-])('where the last lines begin: %s', (_, ends, lines, isWhole, start) => {
+])('finds the start of the tail: %s', (_, ends, lines, isWhole, start) => {
   const messages = ends.map((isEnd, at) => message(at + 1, isEnd));
   expect(startOfLast(messages, lines, isWhole)).toBe(start);
 });

@@ -1,11 +1,11 @@
 /**
- * Turns the log of the engine into lines. Each frame is one message: its time, a space and at most 16 KiB. A longer
- * line has several messages, and only the last one ends with a newline.
+ * Converts the engine's log to lines. Each frame is one message: a timestamp, a space and up to 16 KiB. Longer lines
+ * span several messages, and only the last ends with a newline.
  */
 import type { LogLine } from '../runtime.ts';
 import type { Frame } from './frames.ts';
 
-/** Longer lines are split. All parts but the last say that they continue. */
+/** Longer lines are split. All parts but the last are marked as continued. */
 const maxLineBytes = 61_440;
 const nanosPerSecond = 1e9;
 
@@ -13,12 +13,12 @@ export interface Message {
   readonly stream: Frame['stream'];
   /** In ms since 1970. */
   readonly at: number;
-  /** In nanoseconds, without the highest digits. It repeats after eleven days. */
+  /** The timestamp in nanoseconds, without its highest digits. Wraps around after eleven days. */
   readonly stamp: number;
   readonly body: Uint8Array;
   /** This message ends its line. */
   readonly isEnd: boolean;
-  /** The engine has left out messages before this one. */
+  /** The engine skipped messages before this one. */
   readonly isAfterGap?: boolean;
 }
 
@@ -37,8 +37,8 @@ export async function* messagesOf(frames: AsyncIterable<Frame>): AsyncGenerator<
 }
 
 /**
- * Where the last lines begin. Undefined: before these messages.
- * @param isWhole these are all messages of the log
+ * Returns the index where the last `lines` lines start, or undefined if they start before these messages.
+ * @param isWhole whether `messages` is the entire log
  */
 export function startOfLast(
   messages: readonly Message[],
@@ -99,7 +99,7 @@ function* cut(
   partial.bytes = isComplete ? 0 : rest.length;
 }
 
-/** The first piece of a line says it, and no other. */
+/** Marks only the first piece of a line as following a gap. */
 function gapBefore(partial: Partial): Pick<LogLine, 'isAfterGap'> {
   if (!partial.isAfterGap) return {};
   partial.isAfterGap = false;

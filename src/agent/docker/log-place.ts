@@ -1,4 +1,4 @@
-/** Asks the engine where the log of a container is. */
+/** Looks up where the engine stores a container's log. */
 import { isPodman } from '../../model/engine-name.ts';
 import type { LogPlace } from '../runtime.ts';
 import { engineStatus } from './docker-errors.ts';
@@ -25,7 +25,7 @@ export async function findLogPlace(
     readonly Type?: string;
     readonly Config?: Readonly<Record<string, string>> | null;
   };
-  // Podman takes that name, but writes another format.
+  // Podman accepts `json-file` but writes a different format.
   const isFile = driver === 'json-file' && !isPodman(name) && info.LogPath !== '';
   const maxFiles = options?.['max-size'] === undefined ? Infinity : Number(options['max-file'] ?? 1);
   return {

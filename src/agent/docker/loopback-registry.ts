@@ -1,4 +1,4 @@
-/** An engine talks to a registry on loopback without TLS. This listens there for one pull or push. */
+/** A registry listener for a single pull or push. It uses loopback, where engines do not need TLS. */
 import { randomUUID, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
@@ -11,9 +11,9 @@ const connectionsMax = 64;
 export interface LoopbackRegistry {
   /** `127.0.0.1:PORT` */
   readonly host: string;
-  /** Made up for this one use, to keep out the other users of the host. */
+  /** One-time credentials that keep out the host's other users. */
   readonly login: NonNullable<Source['login']>;
-  /** Whether somebody has shown the login. */
+  /** Whether a client has authenticated. */
   wasReached(): boolean;
   close(): void;
 }
@@ -22,7 +22,7 @@ export async function listenOnLoopback(answer: RequestListener): Promise<Loopbac
   const login = { username: 'skep', password: randomUUID() };
   const expected = Buffer.from(basicHeader(login));
   let wasReached = false;
-  // A large layer needs more than Node's five minutes. The call to the engine has the deadline.
+  // A large layer can exceed Node's five-minute timeout. The engine call enforces the deadline instead.
   const server = createServer({ requestTimeout: 0, headersTimeout: 60_000 }, (request, response) => {
     const shown = Buffer.from(request.headers.authorization ?? '');
     response.setHeader('docker-distribution-api-version', 'registry/2.0');

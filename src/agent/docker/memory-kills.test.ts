@@ -20,17 +20,17 @@ test.each([
   `/system.slice/docker-${id}.scope`,
   `/docker/${id}`,
   `/machine.slice/libpod-${id}.scope/container`,
-])('a kill that only the kernel has logged is named: %s', async (group) => {
+])('detects an OOM kill that only the kernel logged: %s', async (group) => {
   const { kills } = withLog(killIn('/system.slice/other.service') + killIn(group));
   expect(await kills.completed(killed)).toEqual({ ...killed, oomKilled: true });
 });
 
-test('the kill of another process is not the reason, whatever that process calls itself', async () => {
+test('ignores the OOM kill of another process, whatever its name', async () => {
   const { kills } = withLog(killIn('/docker/beef', `,task_memcg=${id}`));
   expect(await kills.completed(killed)).toEqual(killed);
 });
 
-test('the log is read once for a container, and a later stop does not change the answer', async () => {
+test('reads the log once per container, and a later stop does not change the result', async () => {
   const { kills, reads } = withLog(killIn(`/docker/${id}`));
   await Promise.all([kills.completed(killed), kills.completed(killed)]);
   kills.stopping(id);
@@ -38,7 +38,7 @@ test('the log is read once for a container, and a later stop does not change the
   expect(reads).toEqual([40_000]);
 });
 
-test('the log is not read when the engine knows, when the status is another, or when Skep stops it', async () => {
+test('skips the log if the engine reported the OOM kill, the exit code is not 137, or Skep stopped the container', async () => {
   const { kills, reads } = withLog(killIn(`/docker/${id}`));
   expect((await kills.completed({ ...killed, oomKilled: true })).oomKilled).toBe(true);
   expect((await kills.completed({ ...killed, exitCode: 1 })).oomKilled).toBe(false);

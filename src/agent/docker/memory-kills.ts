@@ -1,36 +1,36 @@
 /**
- * Finds the kills for memory that the engine has missed. Docker 20.10 hears of a kill and of the end of the container by
- * two ways, and drops the kill if the end comes first. The kernel logs each kill with the control group of its victim,
- * and the name of that group has the container's id.
+ * Detects OOM kills that the engine missed. Docker 20.10 receives the OOM and exit events separately, and drops the OOM
+ * event if the exit comes first. The kernel logs each kill with the victim's cgroup, whose name contains the container
+ * ID.
  */
 
 import { outputOfFailure, runShortProgram } from '../../base/short-program.ts';
 import { killedStatus } from '../../model/exit-status.ts';
 import type { Container } from '../runtime.ts';
 
-/** On a busy host, the engine notes the end long after the kill. */
+/** On a busy host, the engine records the exit long after the kill. */
 const lookBackMs = 60_000;
 const deadlineMs = 5_000;
 const rememberedMax = 1_000;
 
-/** The kernel's lines about kills for memory since that time. Never rejects. */
+/** Returns the kernel's OOM kill lines since the given time. Never rejects. */
 type ReadKills = (since: number) => Promise<string>;
 
 export class MemoryKills {
   readonly #read: ReadKills;
-  /** By container. The log is read once, so that all who ask get the same answer. */
+  /** Keyed by container. The log is read once, so all callers get the same result. */
   readonly #answers = new Map<string, Promise<boolean>>();
 
   constructor(read: ReadKills = readJournal) {
     this.#read = read;
   }
 
-  /** Skep stops this container. That often exits with SIGKILL too, and needs no look into the log. */
+  /** Records that Skep is stopping the container. That often ends in SIGKILL too, so skip the log lookup. */
   stopping(id: string): void {
     if (!this.#answers.has(id)) this.#remember(id, Promise.resolve(false));
   }
 
-  /** The container, with `oomKilled` also when only the kernel knows it. */
+  /** Returns the container with `oomKilled` set even if only the kernel logged the kill. */
   async completed(container: Container): Promise<Container> {
     const { id, exitCode, oomKilled, finishedAt } = container;
     if (exitCode !== killedStatus || oomKilled || finishedAt === undefined) return container;
@@ -50,7 +50,10 @@ export class MemoryKills {
 const names = (log: string, id: string): boolean =>
   [...log.matchAll(/^oom-kill:.*?,task_memcg=([^,]*),/gm)].some(([, group]) => group?.includes(id));
 
-/** The agent's service may not read /dev/kmsg. A host without journald gives no lines, and the engine's word stands. */
+/**
+ * The agent's service is not allowed to read /dev/kmsg. Without journald this returns nothing, and the engine's report
+ * is used.
+ */
 async function readJournal(since: number): Promise<string> {
   const from = `--since=@${Math.floor(since / 1_000)}`;
   const words = ['--dmesg', '--quiet', '--output=cat', from, '--grep=^oom-kill:'];

@@ -1,6 +1,6 @@
 /**
- * Turns mounts into settings of the engine. A set of data is bound as a plain directory. So no volume of the engine holds
- * it, nothing that the engine removes or prunes can delete it, and no container is created without it.
+ * Converts mounts to engine options. A data set is a plain bind mount rather than an engine volume, so no engine
+ * removal or prune can delete it, and no container is created without it.
  */
 
 import { createHash } from 'node:crypto';
@@ -11,7 +11,7 @@ import type { ContainerMount } from '../core/container.ts';
 import { engineStatus, unlessMissing } from './docker-errors.ts';
 import { type CreateHelper, createDriverVolume, fillOnPodman, requireSources } from './podman-mounts.ts';
 
-/** Podman ignores `NoCopy` in a mount, but knows the option in the older form of a bind. */
+/** Podman ignores `NoCopy` in `Mounts`, but supports it in the older `Binds` syntax. */
 export function mountOptions(mounts: readonly ContainerMount[] = [], engineName = ''): Docker.HostConfig {
   const isBind = ({ VolumeOptions }: Docker.MountSettings) =>
     isPodman(engineName) && VolumeOptions?.NoCopy === true;
@@ -29,7 +29,7 @@ function mountSettings(mount: ContainerMount): Docker.MountSettings {
     const VolumeOptions = volumeOptions(mount.driver, mount.options, !mount.isFilled);
     return { Type: 'volume', Source: mount.name, ...place, VolumeOptions };
   }
-  // The engine prunes no volume that a container mounts by its name.
+  // The engine never prunes a volume that a container mounts by name.
   if (mount.adopted?.isWhole === true)
     return {
       Type: 'volume',
@@ -55,8 +55,8 @@ interface Preparing {
 }
 
 /**
- * Does what must happen before a container is created.
- * @param isOnThisHost whether the engine sees the directories that this process sees
+ * Prepares mounts before a container is created.
+ * @param isOnThisHost whether the engine sees the same directories as this process
  */
 export async function prepareMounts(
   mounts: readonly ContainerMount[],
@@ -79,14 +79,14 @@ async function fillFolders(mounts: readonly ContainerMount[], preparing: Prepari
     if (mount.kind !== 'folder' || mount.isFilled !== true) continue;
     const name = `skep-fill-${createHash('sha256').update(mount.source).digest('hex').slice(0, 16)}`;
     await (isPodman(engineName) ? fillOnPodman : fillOnDocker)(docker, name, mount, create);
-    // Nothing fills the directory a second time, so files that a power cut has emptied would stay empty.
+    // The directory is populated only once, so files truncated by a power cut would stay empty.
     await syncTree(mount.source, signal);
   }
 }
 
 /**
- * Gives an empty directory the files and the owner that the image has at `target`. Docker does that for its own volumes
- * when it creates a container. So the directory is such a volume for a moment, in a container that never starts.
+ * Populates an empty directory with the image's files and owner at `target`. Docker does this for volumes when it
+ * creates a container, so the directory is briefly mounted as a volume in a container that never starts.
  */
 async function fillOnDocker(
   docker: Docker,
@@ -97,7 +97,7 @@ async function fillOnDocker(
   const remove = () => docker.getContainer(name).remove({ v: true }).catch(unlessMissing);
   const VolumeOptions = volumeOptions('local', { type: 'none', o: 'bind', device: source }, false);
   const Mounts = [{ Type: 'volume', Source: '', Target: target, VolumeOptions } as const];
-  // An agent that died may have left one.
+  // A crashed agent may have left this container behind.
   await remove();
   await create(name, { Entrypoint: ['none'], HostConfig: { NetworkMode: 'none', Mounts } });
   await remove();
@@ -105,14 +105,17 @@ async function fillOnDocker(
 
 export const keeperOf = (volume: string): string => `skep-keeps-${volume}`;
 
-/** A container that never starts mounts each adopted volume. So `docker volume prune` spares it while nothing runs. */
+/**
+ * Mounts each adopted volume in a container that never starts, so `docker volume prune` skips it while nothing is
+ * running.
+ */
 async function keepAdopted(mounts: readonly ContainerMount[], create: CreateHelper): Promise<void> {
   for (const mount of mounts) {
     if (mount.kind !== 'folder' || mount.adopted === undefined) continue;
     const Mounts = [mountSettings({ ...mount, adopted: { ...mount.adopted, isWhole: true } })];
     const settings = { Entrypoint: ['none'], HostConfig: { NetworkMode: 'none', Mounts } };
     await create(keeperOf(mount.adopted.name), settings).catch((error: unknown) => {
-      // Podman has no status for a name that is taken.
+      // Podman has no specific HTTP status for a name conflict.
       if (engineStatus(error) !== 409 && engineStatus(error) !== 500) throw error;
     });
   }

@@ -12,7 +12,7 @@ test.each([
   ['198.18.0.3', ['198.18.0.3', '0.0.0.0', '198.18.0.3']],
   ['127.0.0.2', ['127.0.0.2', '127.0.0.2', '127.0.0.2']],
 ])(
-  'on %s a drawn port, a fixed one, and one that a program has elsewhere are at %j',
+  'on %s, a dynamic port, a fixed port and a port in use on another address bind to %j',
   async (address, wanted) => {
     const [hostPort = 0] = await freePorts(1);
     const resolver = createSocket('udp4').bind(0, '127.0.0.1');

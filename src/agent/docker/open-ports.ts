@@ -1,8 +1,11 @@
-/** Decides which fixed ports of a container can answer at all addresses of its host. */
+/** Decides which of a container's fixed ports can listen on all host addresses. */
 import { isPortInUse } from '../../base/port-in-use.ts';
 import type { ContainerSpec, PortMapping } from '../core/container.ts';
 
-/** A program may have the port at another address, as systemd-resolved has 53. Then only the host's address is left. */
+/**
+ * If another program uses the port on a different address, as systemd-resolved does with 53, bind only to the host's
+ * address.
+ */
 export async function withFreeOpenPorts(spec: ContainerSpec): Promise<ContainerSpec> {
   if (spec.openPorts === undefined) return spec;
   const openPorts: PortMapping[] = [];

@@ -5,7 +5,7 @@ import { PauseGate } from './pause-gate.ts';
 
 const { signal } = new AbortController();
 
-/** @param command what the engine says about the only command of the container. Undefined: it is gone */
+/** @param command returns the state of the container's only exec, or undefined if it is gone */
 function gateWith(command: (ms: number) => object | undefined) {
   const clock = virtualClock();
   const start = clock.monotonic();
@@ -34,14 +34,14 @@ test.each<[string, (ms: number) => object | undefined, string]>([
   ],
   ['is never started', () => ({ Running: false, Pid: 0, ExitCode: null }), 'pause 500'],
   ['hangs in its start', () => ({ Running: true, Pid: 0, ExitCode: null }), 'Busy'],
-])('a pause while a command %s', async (_what, command, expected) => {
+])('handles a pause while a command %s', async (_what, command, expected) => {
   const { clock, gate, done, takes } = gateWith(command);
   void gate.pause('c', signal, takes('pause', 0)).catch((error: SkepError) => done.push(error.code));
   await clock.advance(20_000);
   expect(done).toEqual([expected]);
 });
 
-test('a pause waits for earlier starts, and later ones of the same container wait for it', async () => {
+test('a pause waits for earlier execs to start and delays later execs in the same container', async () => {
   const { clock, gate, done, takes } = gateWith(() => undefined);
   void gate.exec('c', takes('first', 100));
   void gate.exec('c', () => Promise.reject(new Error('refused'))).catch(() => done.push('refused'));

@@ -1,4 +1,4 @@
-/** The part of a cell that takes pushed images, copies images from other cells, and gives its own to them. */
+/** Receives pushed images, copies images from other cells and serves this cell's images to them. */
 
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { cellImagePath } from '../../api/images/image-copies.ts';
@@ -39,11 +39,11 @@ type CopyRequest = Extract<StreamRequest, { kind: 'imageCopy' }>;
 /** Enough for an election, or for the restart of a server. */
 const retriesMax = 20;
 const retryMs = 1_000;
-/** How long the beginning of an image waits for the rest, and how long on a full disk. */
+/** How long a partial transfer is kept for resuming: normally, and when the disk is full. */
 export const resumeMs = 24 * 3_600_000;
 const resumeWhenFullMs = 60_000;
 
-/** Where the images of a cell come from. */
+/** Creates the cell's image source: registries only, or other cells too if `imageCopies` is set. */
 export function imageSupply(options: CellOptions, links: Links): ImageSupply {
   const { imageCopies, config } = options;
   const pulled = new PulledImages({ ...options, links });
@@ -56,14 +56,14 @@ export type ImageSupply = ImageExchange | PulledImages;
 
 export class ImageExchange {
   readonly #options: ExchangeOptions;
-  /** Cells that ask for one image at the same time share one `save`. */
+  /** Concurrent requests for the same image share one `save`. */
   readonly #saved = new Map<string, { readonly archive: Promise<ImageArchive>; users: number }>();
 
   constructor(options: ExchangeOptions) {
     this.#options = options;
   }
 
-  /** A pushed image comes from a cell. Any other comes from its registry, and from a cell if that fails. */
+  /** Copies a pushed image from another cell. Pulls other images from their registry, falling back to a cell. */
   async ensureImage(image: string, how: Ensuring): Promise<string | undefined> {
     const { runtime, pulled } = this.#options;
     const held = await runtime.heldImage(image, how);
@@ -85,7 +85,7 @@ export class ImageExchange {
         this.#options.log.warn('image.not_copied', { image, reason: messageOf(refusal) });
         return undefined;
       });
-      // The operator has to mend the registry, so its reason counts.
+      // Report the registry's error, since that is what the operator has to fix.
       if (copied === undefined) throw error;
       return copied;
     }
@@ -102,7 +102,7 @@ export class ImageExchange {
   async serve(socket: Socket, { action, images }: CopyRequest, signal: AbortSignal): Promise<void> {
     const { engine, pulled, clock } = this.#options;
     if (action === 'list') {
-      // Before and after, because a deletion may begin or end while the engine answers.
+      // Filter before and after the engine call, because a deletion may start or finish during it.
       const { store, copies } = await engine.copies(
         images.filter((image) => !pulled.isLeaving(image)),
         signal,
@@ -120,7 +120,9 @@ export class ImageExchange {
     });
   }
 
-  /** Asks one server after the other. Returns the engine's id, or undefined when the image is the registry's business. */
+  /**
+   * Tries each server in turn. Returns the engine's image ID, or undefined if the image must come from its registry.
+   */
   async #copy(
     image: string,
     pullFailed: boolean,
@@ -156,7 +158,7 @@ export class ImageExchange {
         dial(`ws://${address}${cellImagePath}?${query}`, { signal: inner }),
       );
     } catch (error) {
-      // An older server refuses the path. Nothing can be pushed while it is there.
+      // An older server rejects this path. Images cannot be pushed while it is in the cluster.
       if (isDefinite(error) && error.code !== 'Unauthenticated') return undefined;
       throw error;
     }
@@ -219,7 +221,7 @@ export class ImageExchange {
   }
 }
 
-/** A tag that the registry does not know may be a typing error, and no cell may decide what that means. */
+/** A tag missing from the registry may be a typo, so it must not resolve to another cell's copy. */
 function mayCopyAfter(image: string, error: unknown): boolean {
   const { code } = causeOf(error);
   return isExact(image) ? code !== 'disk-full' : code === 'image-unreachable';

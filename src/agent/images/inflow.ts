@@ -1,4 +1,4 @@
-/** Writes the pieces that a sender was asked for into their files, and lets a reader follow. */
+/** Writes the requested layer pieces to their spool files, where a reader can consume them as they arrive. */
 import { free } from '../../base/buffers.ts';
 import { damagedPiece, type ImageWire, packedMaxBytes } from '../../base/image-wire.ts';
 import { bytesOf, type LayerPart, type Piece, piecesOf } from '../../model/image-content.ts';
@@ -11,11 +11,11 @@ interface InflowOptions {
   readonly onProgress?: ((progress: PullProgress) => void) | undefined;
 }
 
-/** It never waits for the reader, so a slow engine holds up no other cell of the same push. */
+/** Never waits for the reader, so a slow engine does not delay other cells receiving the same push. */
 export class Inflow {
-  /** Rejects when a piece has not arrived. The wire is then closed. */
+  /** Rejects, and closes the connection, if a piece fails to arrive. */
   readonly ended: Promise<void>;
-  /** How much is here of each layer that is not yet whole. */
+  /** Bytes received so far for each incomplete layer. */
   readonly #arrived: Map<string, number>;
   #step = Promise.withResolvers<void>();
   #hasFailed = false;
@@ -23,13 +23,13 @@ export class Inflow {
   constructor(parts: LayerPart[], options: InflowOptions) {
     this.#arrived = new Map(parts.map(({ digest, from }) => [digest, from]));
     this.ended = this.#fetch(parts, options).catch((error: unknown) => {
-      // More pieces may be on their way, so nothing else can be asked on this connection.
+      // More pieces may be in flight, so the connection cannot be reused.
       options.wire.fail(error);
       this.#hasFailed = true;
       this.#step.resolve();
       throw error;
     });
-    // The owner waits for it later.
+    // The caller awaits it later.
     this.ended.catch(() => undefined);
   }
 

@@ -2,15 +2,15 @@
 import type { ImageCopies } from '../../api/images/image-copies.ts';
 import type { ImageArchive, ImageContent, Layer, Piece } from '../../model/image-content.ts';
 
-/** The image of this host that begins with the most layers of another one. */
+/** The local image that shares the most leading layers with a given image. */
 export interface BaseImage {
   readonly image: string;
   readonly layers: number;
 }
 
-/** How an image is to be found. */
+/** The names to register an image under. */
 export interface ImageNames {
-  /** As a definition names it, with a tag or a digest. */
+  /** The image reference from the definition, with a tag or a digest. */
   readonly copyOf: string;
   /** A tag that moves to this image. */
   readonly tag?: string | undefined;
@@ -25,7 +25,7 @@ export interface LayerData extends Layer {
 export interface ImageEngine {
   copies(images: readonly string[], signal: AbortSignal): Promise<ImageCopies>;
   save(image: string, signal: AbortSignal): Promise<ImageArchive>;
-  /** Gives `use` the image as a tar for `docker load`, with the tags by which a cell finds it under these names. */
+  /** Passes the image to `use` as a `docker load` tar, tagged so that a cell can find it under `names`. */
   pack(
     image: string,
     names: readonly string[],
@@ -39,7 +39,7 @@ export interface ImageEngine {
     signal: AbortSignal,
   ): Promise<void>;
   baseOf(content: ImageContent, signal: AbortSignal): Promise<BaseImage | undefined>;
-  /** If the engine has the image, this names it and returns the engine's id. */
+  /** Tags the image and returns its engine ID, or returns undefined if the engine lacks it. */
   name(content: ImageContent, names: ImageNames, signal: AbortSignal): Promise<string | undefined>;
   /**
    * Returns the engine's id.
@@ -55,25 +55,27 @@ export interface ImageEngine {
   ): Promise<string>;
 }
 
-/** A layer on its way, in compressed pieces. Several transfers may write it at once, because they write the same pieces. */
+/**
+ * A layer in transit, stored as compressed pieces. Concurrent transfers are safe because they write identical pieces.
+ */
 export interface SpooledLayer extends Layer {
-  /** How many bytes of the layer its whole pieces hold. */
+  /** Returns the number of layer bytes covered by complete pieces. */
   size(): Promise<number>;
   /** @param packed at most `packedMaxBytes` */
   write(piece: Piece, packed: Uint8Array): Promise<void>;
   /** The caller owns the bytes. A power cut may have damaged them. */
   read(piece: Piece): Promise<Uint8Array>;
-  /** Forgets what is here. */
+  /** Discards all stored pieces. */
   empty(): Promise<void>;
-  /** @param keep for a later transfer */
+  /** @param keep whether to retain the pieces for a later transfer */
   close(keep: boolean): Promise<void>;
 }
 
 /** Keeps layers on disk until the engine has them, so that a transfer can resume. */
 export interface LayerSpool {
   open(layer: Layer): Promise<SpooledLayer>;
-  /** Throws a `disk-full` unless so much fits. */
+  /** Throws `disk-full` unless the disk has space for `bytes`. */
   needRoom(bytes: number): Promise<void>;
-  /** Deletes layers that nobody has written for so long. Never throws. */
+  /** Deletes layers that have not been written to for `ageMs`. Never throws. */
   sweep(ageMs: number): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** Old images on a host whose disk is full. */
+/** Tests the removal of old images when a host's disk fills up. */
 
 import { expect, test } from 'vitest';
 import { type FakeRuntime, fakeRuntime } from '../../../test/kit/cells/fake-runtime.ts';
@@ -23,7 +23,7 @@ function host(needed: () => readonly string[] | undefined = () => []) {
     },
   };
   const request = async () => ({ images: needed(), olderImages: ['earlier:1'] });
-  /** As the agent does when it starts. */
+  /** Simulates an agent start. */
   const begin = (engine: Partial<FakeRuntime> = {}): PulledImages =>
     new PulledImages({
       runtime: {
@@ -42,7 +42,7 @@ function host(needed: () => readonly string[] | undefined = () => []) {
   return { runtime, begin, here, clock };
 }
 
-test('what Skep pulled goes, also after a restart of the agent; other images stay', async () => {
+test('removes only images that Skep pulled, even after an agent restart', async () => {
   const { runtime, begin, here } = host();
   await runtime.ensureImage('theirs:1', { signal });
   const before = begin();
@@ -63,7 +63,7 @@ test.each([
       throw new SkepError('Unavailable', 'no server is reachable');
     },
   ],
-])('an image stays while %s', async (_, needed) => {
+])('keeps an image while %s', async (_, needed) => {
   const { begin, here } = host(needed);
   const images = begin();
   await images.ensureImage('ours:1', { signal });
@@ -71,7 +71,7 @@ test.each([
   expect(await here()).toEqual(['ours:1']);
 });
 
-test('a pull for which the disk has no room is tried again once an old image is gone', async () => {
+test('removes an old image and retries a pull that ran out of disk space', async () => {
   const { runtime, begin, here } = host();
   await begin().ensureImage('old:1', { signal });
   const full = new StartError('InsufficientResources', 'no space left on device', {
@@ -93,7 +93,7 @@ test('a pull for which the disk has no room is tried again once an old image is 
   ).rejects.toBe(full);
 });
 
-test('a disk that fills loses what nothing names, and a pushed image only after an hour', async () => {
+test('removes unreferenced images when disk space is low, but keeps pushed images for an hour', async () => {
   const { begin, here, clock } = host(() => ['stopped:1']);
   const [images, stop, disk] = [begin(), new AbortController(), { troubles: [], isFilling: false }];
   for (const image of ['old:1', 'stopped:1', 'earlier:1']) await images.ensureImage(image, { signal });

@@ -1,6 +1,6 @@
 /**
- * Remembers which images Skep has brought to this host, and removes old ones when the disk fills. core/old-images.ts
- * decides which.
+ * Tracks the images Skep has fetched to this host and removes old ones when the disk fills up. core/old-images.ts
+ * selects them.
  */
 
 import type { Clock } from '../../base/clock.ts';
@@ -13,12 +13,12 @@ import type { Links } from '../links/links.ts';
 import type { Runtime } from '../runtime.ts';
 import { imagesToRemove, isJustPushed, type PulledImage, unusedImages } from './core/old-images.ts';
 
-/** The disk is full, so other things must go soon if no server answers. */
+/** Short, because the disk is full and other cleanup must start soon if no server responds. */
 const answerDeadlineMs = 5_000;
 
-/** Keeps the list while the agent is away. */
+/** Persists the image list across agent restarts. */
 export interface ImageMemory {
-  /** Never throws. A list that cannot be read is empty: then all images stay. */
+  /** Never throws. An unreadable list is treated as empty, so no images are removed. */
   read(): readonly PulledImage[];
   write(images: readonly PulledImage[]): void;
 }
@@ -37,7 +37,7 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
   readonly #options: PulledImagesOptions;
   #pulled: readonly PulledImage[];
   #making: Promise<boolean> | undefined;
-  /** The full names of the images that may go now. */
+  /** Full names of the images currently being considered for removal. */
   #leaving: ReadonlySet<string> = new Set();
 
   constructor(options: PulledImagesOptions) {
@@ -45,7 +45,7 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
     this.#pulled = options.imageMemory?.read() ?? [];
   }
 
-  /** As the engine does it. If the disk has no room for the image, old ones go first. */
+  /** Like `Runtime.ensureImage`, but removes old images if the disk is full. */
   async ensureImage(image: string, options: Parameters<Runtime['ensureImage']>[1]) {
     const id = await this.withRoom(() => this.#options.runtime.ensureImage(image, options), options.signal);
     if (id !== undefined) this.remember(id, image);
@@ -57,7 +57,7 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
     return this.#leaving.has(fullImageName(image));
   }
 
-  /** Tries again for as long as the disk is full and old images can go. */
+  /** Retries `work` after a disk-full error for as long as there are old images to remove. */
   async withRoom<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> {
     for (;;) {
       try {
@@ -78,13 +78,13 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
     return this.#making;
   }
 
-  /** The same, but only images that not even a rollback needs. */
+  /** Like `makeRoom`, but keeps images that a rollback needs. */
   tidy(): Promise<boolean> {
     const isOld = (image: PulledImage) => !isJustPushed(image, this.#options.clock.now());
     return this.#try(async () => await this.#remove(imagesToRemove(await this.#unnamed(isOld), new Set())));
   }
 
-  /** Lists the images that nothing names. With `ids` it removes those among them, and lists what is gone. */
+  /** Lists unreferenced images. With `ids`, removes the matching ones and returns those that were removed. */
   async prune(ids?: readonly string[]): Promise<readonly StoredImage[]> {
     const unnamed = await this.#unnamed(({ id }) => ids?.includes(id) ?? true);
     if (ids === undefined) return unnamed;
@@ -98,7 +98,7 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
       this.#leaving = new Set(unused.flatMap(({ names }) => names.map(fullImageName)));
       const { needed, named } = await this.#askAbout(unused);
       const removed = await this.#remove(imagesToRemove(unused, named));
-      // Those of older definitions go only when no other image does.
+      // Remove images of older definitions only as a last resort.
       return removed.length > 0 ? removed : await this.#remove(imagesToRemove(unused, needed));
     });
   }
@@ -119,7 +119,7 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
     if (before.size === 0) return [];
     const stored = await runtime.images({ signal });
     const isHere = new Set(stored.map(({ id }) => id));
-    // What has arrived meanwhile may not be in that list.
+    // Images that arrived during the call may be missing from the engine's list.
     this.#keep((image) => isHere.has(image.id) || !before.has(image));
     return unusedImages(this.#pulled.filter(mayGo), stored);
   }
@@ -130,7 +130,7 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
     return unused.filter(({ names }) => !names.some((name) => named.has(name)));
   }
 
-  /** `named` also has the names that only a rollback needs. Throws when no server can tell. */
+  /** Queries which images are in use. `named` includes those needed only for a rollback. Throws if no server knows. */
   async #askAbout(unused: readonly StoredImage[]): Promise<Record<'needed' | 'named', ReadonlySet<string>>> {
     const { links, signal } = this.#options;
     if (unused.length === 0) return { needed: new Set(), named: new Set() };
@@ -147,7 +147,7 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
     return { needed: new Set(images), named: new Set([...images, ...olderImages]) };
   }
 
-  /** Returns those that are gone. */
+  /** Returns the IDs of the removed images. */
   async #remove(ids: readonly string[]): Promise<string[]> {
     const { runtime, log, signal } = this.#options;
     const removed: string[] = [];
@@ -160,7 +160,7 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
     return removed;
   }
 
-  /** @param wasHere the image only got another name. If somebody else brought it, it stays theirs */
+  /** @param wasHere the image already existed and was only tagged. It stays untracked unless Skep fetched it */
   remember(id: string, image: string, { wasHere = false, isPushed = false } = {}): void {
     const before = this.#pulled.find((one) => one.id === id);
     if (wasHere && before === undefined) return;
@@ -174,7 +174,7 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
     if (kept.length < this.#pulled.length) this.#write(kept);
   }
 
-  /** On a full disk the file may stay old. It then names images that are gone, which does no harm. */
+  /** On a full disk the write may fail. The stale file then lists removed images, which is harmless. */
   #write(pulled: readonly PulledImage[]): void {
     this.#pulled = pulled;
     try {

@@ -31,7 +31,7 @@ function pulls(lastMs = 600) {
 
 const never = new AbortController().signal;
 
-test('one pull serves all who wait for it, and the next asks anew', async () => {
+test('concurrent callers share one pull, and a later caller starts a new one', async () => {
   const { clock, begun, images } = pulls();
   const all = Promise.all([1, 2, 3].map(() => images.ensure('a', { signal: never })));
   await clock.advance(1_000);
@@ -42,7 +42,7 @@ test('one pull serves all who wait for it, and the next asks anew', async () => 
   await clock.advance(1_000);
 });
 
-test('how far a pull is can be asked while somebody waits for it', async () => {
+test('exposes the progress of a running pull', async () => {
   const { clock, images } = pulls();
   const since = clock.now();
   const done = images.ensure('a', { signal: never });
@@ -55,7 +55,7 @@ test('how far a pull is can be asked while somebody waits for it', async () => {
   expect(images.pulling('a')).toBeUndefined();
 });
 
-test('an image whose pull takes long is told, until its instances have had time to start', async () => {
+test('reports a slow image until its instances have had time to start', async () => {
   const { clock, images } = pulls(20 * 60_000);
   const done = images.ensure('a', { signal: never });
   await clock.advance(9_000);
@@ -69,10 +69,10 @@ test('an image whose pull takes long is told, until its instances have had time 
   expect(images.forPresence().slowImages).toBeUndefined();
 });
 
-test('the end of a pull that was given up leaves a newer pull alone', async () => {
+test('a cancelled pull that finishes late does not affect a newer pull', async () => {
   const clock = virtualClock();
   let begun = 0;
-  // An engine takes its time to stop.
+  // The engine does not stop a pull immediately.
   const ensureImage = () => clock.sleep(++begun * 1_000, never).then(() => undefined);
   const images = sharedImages({ ensureImage, makeRoom: async () => false }, clock, {} as never);
   const first = new AbortController();
@@ -85,7 +85,7 @@ test('the end of a pull that was given up leaves a newer pull alone', async () =
   expect(begun).toBe(2);
 });
 
-test('the servers hear how far a pull is, unless it is short', async () => {
+test('reports pull progress to the servers, except for short pulls', async () => {
   const { clock, images } = pulls(5_000);
   void images.ensure('a', { signal: never });
   await clock.advance(1_000);
@@ -96,14 +96,14 @@ test('the servers hear how far a pull is, unless it is short', async () => {
   expect(images.forPresence()).toEqual({});
 });
 
-test('all who wait hear of a failure', async () => {
+test('a failed pull rejects all waiting callers', async () => {
   const { clock, images } = pulls();
   const outcomes = Promise.allSettled([1, 2].map(() => images.ensure('bad', { signal: never })));
   await clock.advance(1_000);
   expect((await outcomes).map(({ status }) => status)).toEqual(['rejected', 'rejected']);
 });
 
-test('[diego 49] a pull ends when the last who waits gives up, not before', async () => {
+test('[diego 49] aborts a pull only when its last caller cancels', async () => {
   const { clock, aborted, images } = pulls();
   const [first, second] = [new AbortController(), new AbortController()];
   const outcomes = Promise.allSettled([first, second].map(({ signal }) => images.ensure('a', { signal })));
@@ -116,7 +116,7 @@ test('[diego 49] a pull ends when the last who waits gives up, not before', asyn
   expect((await outcomes).map(({ status }) => status)).toEqual(['rejected', 'rejected']);
 });
 
-test('a limit holds, in order, and lets go of who gives up', async () => {
+test('limit caps concurrency, runs jobs in order and drops cancelled jobs', async () => {
   const clock = virtualClock();
   const slots = limit(2);
   const begun: number[] = [];

@@ -11,7 +11,9 @@ import type { Links } from '../links/links.ts';
 import type { PulledImages } from './pulled-images.ts';
 
 export interface Images {
-  /** Resolves when the image is here. Throws the errors of `Runtime.ensureImage`, and the reason of the signal. */
+  /**
+   * Resolves once the image is on this host. Throws the errors of `Runtime.ensureImage` or the signal's abort reason.
+   */
   ensure(
     image: string,
     options: {
@@ -20,11 +22,11 @@ export interface Images {
       readonly sources?: readonly Source[] | undefined;
     },
   ): Promise<void>;
-  /** How far the pull of an image is. Without `progress` the engine still checks whether it has the image. */
+  /** Returns the state of an image's pull. `progress` is undefined while the engine checks whether it has the image. */
   pulling(image: string): PullState | undefined;
-  /** What the servers should know about pulls that take long. */
+  /** Returns the presence fields that report slow pulls to the servers. */
   forPresence(): Pick<CellPresence, 'slowImages' | 'pulls'>;
-  /** The disk is full. Removes some old images, and resolves with whether there were any. */
+  /** Frees disk space by removing some old images. Resolves to true if any were removed. */
   makeRoom(): Promise<boolean>;
 }
 
@@ -42,21 +44,21 @@ interface Pull {
   readonly stop: AbortController;
   waiters: number;
   readonly since: Millis;
-  /** The same by the monotonic clock. */
+  /** The start time on the monotonic clock. */
   readonly begunAt: number;
-  /** What the presence says about it. */
+  /** The progress last reported in the presence. */
   told?: { readonly at: number; readonly text: string };
   progress: PullProgress | undefined;
 }
 
-/** The brain must hear of a slow pull before an update runs out of time. */
+/** The brain must learn of a slow pull before an update times out. */
 const slowAfterMs = 10_000;
 const slowMax = 32;
 
-/** Each new text is a write to the store, so short pulls tell nothing and long ones tell less often. */
+/** Each progress update is a store write, so short pulls report nothing and long ones report less often. */
 const tellEveryMs = (pulledMs: number): number => Math.min(15_000, Math.max(1_500, pulledMs / 5));
 
-/** The logins are not kept, so each pull has the current ones. */
+/** Credentials are not cached, so each pull uses the current ones. */
 async function askSources(
   links: SourceLinks,
   image: string,

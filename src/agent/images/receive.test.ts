@@ -1,4 +1,6 @@
-/** The engine takes an image while it arrives. The other end speaks the protocol by hand, as release 0.2.0 does. */
+/**
+ * Tests streaming an image into the engine as it arrives. The sender is scripted to use the protocol of release 0.2.0.
+ */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -82,7 +84,7 @@ test('the engine gets the first pieces before the last one is sent', async () =>
 test.each([
   ['at the next piece', 0, pieceBytes],
   ['before a piece that is only partly on the disk', 1, 0],
-])('a cut loads nothing, and the next transfer resumes %s', async (_, lostBytes, from) => {
+])('an interrupted transfer loads nothing, and the next one resumes %s', async (_, lostBytes, from) => {
   const { engine, begin, fileOf, untilTaken } = cell();
   const first = begin();
   await first.send(pieces.slice(0, 3));
@@ -97,7 +99,7 @@ test.each([
   expect(await second.end).toBe(content.id);
 });
 
-test('a wrong layer is asked for again after the others have come, and is never loaded', async () => {
+test('requests a corrupt layer again after the others arrive, and never loads it', async () => {
   const { engine, begin } = cell();
   const { send, wanted, end } = begin();
   const wrong = [await pack(Buffer.alloc(pieceBytes)), ...pieces.slice(1, 2)];
@@ -116,7 +118,7 @@ test('a piece that is larger than its slot ends the transfer', async () => {
   expect([statSync(fileOf(low)).size, engine.held.size]).toEqual([0, 0]);
 });
 
-test('a disk that fills while the engine waits for the next layer is named, and nothing is loaded', async () => {
+test('reports a disk that fills up while the engine waits for the next layer, and loads nothing', async () => {
   const { engine, begin, folder, fileOf, untilTaken } = cell();
   symlinkSync('/dev/full', fileOf(top));
   const { send, end } = begin();
@@ -129,7 +131,7 @@ test('a disk that fills while the engine waits for the next layer is named, and 
   ]);
 });
 
-test('an engine that fails before the last piece gets the image again, and no piece is sent twice', async () => {
+test('retries the load without resending pieces if the engine fails before the last piece', async () => {
   const { begin, loads } = cell();
   loads.mockRejectedValueOnce(new SkepError('Unavailable', 'no engine answers'));
   const { send, end } = begin();

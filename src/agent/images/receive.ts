@@ -1,4 +1,4 @@
-/** Receives the layers of an image that this host lacks. Meanwhile it checks their hashes and gives them to the engine. */
+/** Receives the image layers that this host lacks, verifying their hashes while streaming them to the engine. */
 import { createHash } from 'node:crypto';
 import { free, freeWhole } from '../../base/buffers.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -37,7 +37,7 @@ class DamagedLayer extends SkepError {
   }
 }
 
-/** The engine or the server has gone away. A later try can use what has arrived. */
+/** True if the engine or server became unavailable. A retry can reuse the data received so far. */
 export const isInterruption = (error: unknown): boolean =>
   error instanceof SkepError && error.code === 'Unavailable' && !(error instanceof DamagedLayer);
 
@@ -63,14 +63,15 @@ export class Arrival {
         causeOf(error).code === 'disk-full';
       if (base === undefined || isFinal) throw error;
     }
-    // Docker's containerd store wants the layers that it has only in compressed form. What this host cannot supply is asked for.
+    // Docker's containerd store also requires the layers that it holds only in compressed form. Any that this host
+    // cannot supply are requested from the sender.
     await this.#takeFrom(base).catch((error: unknown) =>
       log.warn('image.base_unread', { image: base.image, reason: messageOf(error) }),
     );
     return await this.#fetchAndLoad(content.layers);
   }
 
-  /** @param keep what has arrived, for the next try */
+  /** @param keep whether to retain the received data for the next attempt */
   async close(keep: boolean): Promise<void> {
     const files = [...this.#files.values()];
     this.#files.clear();
@@ -90,7 +91,7 @@ export class Arrival {
     }
   }
 
-  /** Ends only after the inflow, and prefers its error. */
+  /** Settles only after the inflow has ended. If both fail, throws the inflow's error. */
   async #load(inflow: Inflow): Promise<string> {
     const { engine, content, names, wire } = this.#options;
     const layers = [...this.#files.values()].map((file) => ({ ...file, read: () => checked(file, inflow) }));
@@ -102,7 +103,7 @@ export class Arrival {
       await inflow.ended;
       if (!wasEarly || error instanceof DamagedLayer) throw error;
     }
-    // On a slow line, the engine may restart or its deadline may pass before the last piece.
+    // On a slow connection, the engine may restart or time out before the last piece arrives.
     return await this.#load(inflow);
   }
 
@@ -135,7 +136,7 @@ export class Arrival {
   }
 }
 
-/** Hashes the very bytes that the engine gets. If this throws, the engine never sees the end of the image. */
+/** Hashes exactly the bytes passed to the engine. If this throws, the engine never sees the end of the image. */
 async function* checked(file: SpooledLayer, inflow: Inflow): AsyncGenerator<Uint8Array> {
   const { digest, bytes } = file;
   const hash = createHash('sha256');

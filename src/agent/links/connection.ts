@@ -1,7 +1,4 @@
-/**
- * One connection from this cell to one server: requests with their answers, and messages that the server sends by
- * itself.
- */
+/** A connection from this cell to one server. Carries requests, responses and server-initiated messages. */
 import {
   type CellRequestName,
   type CellRequestParams,
@@ -14,7 +11,7 @@ import { type Clock, withDeadline } from '../../base/clock.ts';
 import { errorFromBody, messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
 
-/** So many open requests mean that the server no longer answers. */
+/** A server with this many pending requests is considered unresponsive. */
 const maxOutstanding = 1_024;
 
 export interface RequestOptions {
@@ -32,11 +29,11 @@ export interface Connection {
     params: CellRequestParams<N>,
     options: RequestOptions,
   ): Promise<CellRequestResult<N>>;
-  /** Sends something that has no answer. Throws `Unavailable` when the connection has ended. */
+  /** Sends a one-way message. Throws `Unavailable` if the connection is closed. */
   tell(text: string): Promise<void>;
   /** @param code 1000, unless the agent itself stops */
   close(reason: string, code?: number): void;
-  /** Sends a ping. The answer changes `heardAt`. */
+  /** Sends a ping. The pong updates `heardAt`. */
   ping(): void;
   /** When the server last sent anything, or when the connection was opened. */
   readonly heardAt: number;
@@ -150,7 +147,7 @@ function lost(address: string, reason: string): SkepError {
 }
 
 /**
- * A message that cannot be read ends the connection. Its content is lost, and a new connection begins with everything.
+ * An unparsable message closes the connection. Its content is lost, but a new connection starts with the full state.
  */
 function parseMessage(data: string | Uint8Array, address: string): ServerMessage {
   const text = typeof data === 'string' ? data : new TextDecoder().decode(data);

@@ -1,4 +1,4 @@
-/** Who is asked when, and whose answer counts. */
+/** Tests the order in which servers are tried, and which response wins. */
 import { expect, test } from 'vitest';
 import { inTurn, type Turn } from './in-turn.ts';
 
@@ -38,7 +38,7 @@ const turns = async (): Promise<void> => {
   for (let turn = 0; turn < 10; turn++) await Promise.resolve();
 };
 
-test('the next is asked once the one before has failed, and not before', async () => {
+test('tries the next server only after the previous one fails', async () => {
   const { scripts, over } = begin('abc');
   await turns();
   expect(asked).toEqual(['a']);
@@ -50,7 +50,7 @@ test('the next is asked once the one before has failed, and not before', async (
   expect(asked).toEqual(['a', 'b']);
 });
 
-test('one that falls silent is still heard while the next is asked', async () => {
+test("accepts a slow server's response while trying the next", async () => {
   const { scripts, over } = begin('ab');
   scripts[0].fallSilent();
   await turns();
@@ -59,7 +59,7 @@ test('one that falls silent is still heard while the next is asked', async () =>
   await expect(over).resolves.toBe('from a');
 });
 
-test('an answer that settles the matter ends it, whoever is still asked', async () => {
+test('rejects on a final error even while another request is pending', async () => {
   const { scripts, over } = begin('abc');
   scripts[0].fallSilent();
   await turns();
@@ -68,7 +68,7 @@ test('an answer that settles the matter ends it, whoever is still asked', async 
   expect(asked).toEqual(['a', 'b']);
 });
 
-test('when everybody has failed, the last reason is the failure', async () => {
+test('rejects with the last error when all servers fail', async () => {
   const { scripts, over } = begin('ab');
   scripts[0].fail('a is away');
   await turns();
@@ -76,7 +76,7 @@ test('when everybody has failed, the last reason is the failure', async () => {
   await expect(over).rejects.toThrow('b is away');
 });
 
-test('one that keeps silent is not waited for once the others have failed', async () => {
+test('does not wait for an unresponsive server once the others have failed', async () => {
   const { scripts, over } = begin('abc');
   scripts[0].fallSilent();
   await turns();
@@ -87,7 +87,7 @@ test('one that keeps silent is not waited for once the others have failed', asyn
   await expect(over).rejects.toThrow('c is away');
 });
 
-test('neither is the last one, when somebody has failed', async () => {
+test('does not wait for an unresponsive last server if an earlier one failed', async () => {
   const { scripts, over } = begin('ab');
   scripts[0].fail('a is away');
   await turns();
@@ -95,7 +95,7 @@ test('neither is the last one, when somebody has failed', async () => {
   await expect(over).rejects.toThrow('a is away');
 });
 
-test('the last one is waited for, however silent', async () => {
+test('keeps waiting for the only server, even if it is unresponsive', async () => {
   const { scripts, over } = begin('a');
   scripts[0].fallSilent();
   await turns();
@@ -103,7 +103,7 @@ test('the last one is waited for, however silent', async () => {
   await expect(over).resolves.toBe('late');
 });
 
-test('the wait for silence ends with the answer', async () => {
+test('cancels the silence timer when the response arrives', async () => {
   const ends: boolean[] = [];
   const first: Turn<string> = {
     ask: async () => 'at once',

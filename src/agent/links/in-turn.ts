@@ -1,13 +1,10 @@
-/**
- * Asks several servers one after the other until one gives a final answer. It also asks the next one when a server
- * stays silent.
- */
+/** Tries servers in turn until one gives a final response. Also moves on to the next when a server is unresponsive. */
 
 export interface Turn<R> {
   readonly ask: () => Promise<R>;
   /**
-   * Resolves when the server has been silent for too long. It must stop when the signal aborts. Undefined: wait for it
-   * however long it takes.
+   * Resolves when the server has been unresponsive for too long, and must stop when the signal aborts. If undefined,
+   * there is no time limit.
    */
   readonly silence: ((signal: AbortSignal) => Promise<void>) | undefined;
 }
@@ -19,9 +16,9 @@ type Heard<R> = { readonly turn: Turn<R> } & (
 );
 
 /**
- * The first answer wins. Throws the first error that is final. Otherwise it throws the last error when all servers have
- * failed or are silent, because a dead server must not prevent another try. While no server has failed, it waits for
- * the silent ones.
+ * Returns the first response, or throws the first final error. Otherwise throws the last error once all servers have
+ * failed or are unresponsive, because a dead server must not block a retry. If none has failed, keeps waiting for the
+ * unresponsive ones.
  */
 export async function inTurn<R>(
   turns: readonly [Turn<R>, ...Turn<R>[]],
@@ -34,7 +31,7 @@ export async function inTurn<R>(
   let failure: { readonly error: unknown } | undefined;
   try {
     for (;;) {
-      // All servers that were asked have failed or are silent.
+      // Every server tried so far has failed or is unresponsive.
       if (silences.size === 0) {
         const next = waiting.shift();
         if (next !== undefined) {

@@ -1,32 +1,32 @@
-/** What a cell knows about its way to one server. */
+/** The state of a cell's link to one server. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { Connection } from './connection.ts';
 
 export const dialDeadlineMs = 5_000;
-/** The connection may be broken when a ping has had no answer for so long. */
+/** A ping that goes unanswered for this long suggests a broken connection. */
 const pingDeadlineMs = 2_000;
 
 export interface Link {
   readonly address: string;
   readonly stop: AbortController;
   connection: Connection | undefined;
-  /** The name of the server, as it told it. */
+  /** The name that the server reported. */
   server: string | undefined;
-  /** The server has greeted the cell, so it can be asked. */
+  /** True once the server has sent its welcome and accepts requests. */
   live: boolean;
   reason: string | undefined;
-  /** Failures in a row. The server with the fewest is asked first. */
+  /** Consecutive failures. The server with the fewest is tried first. */
   penalty: number;
   /** When the cell last sent a ping after a timeout. */
   pingedAt: number;
   takesFigures: boolean;
   knowsRequests: boolean;
   knowsSinks: boolean;
-  /** Metrics are on their way. */
+  /** True while a metrics message is being sent. */
   isTelling: boolean;
   /** The containers whose names the server knows, on this connection. */
   named: string | undefined;
-  /** Undefined: the server is older, and would disconnect. */
+  /** Sends a one-way message. Undefined for an older server, which would disconnect. */
   tell: ((text: string, kind: string) => void) | undefined;
 }
 
@@ -56,8 +56,8 @@ export function knows(link: Link, word: string): boolean {
 }
 
 /**
- * Notes a failed request. After a timeout, the cell connects again only if the server answers no ping either. On a new
- * connection the server sends all assignments again, which would make a busy server busier.
+ * Records a failed request. After a timeout, the cell reconnects only if pings go unanswered too: reconnecting makes
+ * the server resend all assignments, which adds load to a busy server.
  */
 export function failed(link: Link, error: unknown, now: number): void {
   link.penalty += 1;

@@ -1,4 +1,4 @@
-/** Sessions, presence and failing over between servers, with the whole cell around them. */
+/** Tests sessions, presence and server failover with a complete cell. */
 import { expect, test } from 'vitest';
 import { type CellWorld, cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import { seededRng } from '../../base/core/rng.ts';
@@ -7,7 +7,7 @@ import { Links } from './links.ts';
 
 const three = ['10.0.0.1:7400', '10.0.0.2:7400', '10.0.0.3:7400'];
 
-test('a cell that knows one server learns of all, and holds a link with each', async () => {
+test('discovers all servers from one address and connects to each', async () => {
   const world = await cellWorld({ servers: three, config: { servers: ['10.0.0.2:7400'] } });
   await world.until(() => world.servers.links.length === 3);
   expect(world.servers.links).toEqual(three);
@@ -17,7 +17,7 @@ test('a cell that knows one server learns of all, and holds a link with each', a
   expect(world.servers.ends).toEqual([goodbye, goodbye, goodbye]);
 });
 
-test('[diego 205] presence says what the host can carry, less the reserve', async () => {
+test("[diego 205] presence reports the host's capacity minus the reserve", async () => {
   const world = await cellWorld({ config: { capacity: { containers: 7 } } });
   await world.until(() => world.servers.presence !== undefined);
   await world.until(() => world.servers.presence?.engine.ok === true);
@@ -30,7 +30,7 @@ test('[diego 205] presence says what the host can carry, less the reserve', asyn
   await world.stopAgent();
 });
 
-test('a heartbeat every two seconds, and no second registration', async () => {
+test('sends a heartbeat every two seconds without registering again', async () => {
   const world = await cellWorld();
   await world.until(() => world.cell.status().registered && world.cell.status().engine.ok);
   await world.clock.advance(5_000);
@@ -41,7 +41,7 @@ test('a heartbeat every two seconds, and no second registration', async () => {
   await world.stopAgent();
 });
 
-test('[diego 265] a lease that is gone is registered again at once', async () => {
+test('[diego 265] registers again immediately after losing its lease', async () => {
   const world = await cellWorld();
   await world.clock.advance(10_000);
   world.servers.leaseId = undefined;
@@ -51,7 +51,7 @@ test('[diego 265] a lease that is gone is registered again at once', async () =>
   await world.stopAgent();
 });
 
-test('a server that no longer answers costs a heartbeat one second, less than the lease', async () => {
+test('a heartbeat fails over from an unresponsive server after one second, before the lease expires', async () => {
   const world = await cellWorld({ servers: three });
   await world.clock.advance(10_000);
   const preferred = world.servers.received.at(-1)?.server ?? '';
@@ -76,7 +76,7 @@ test('a report that a server leaves unanswered goes to another one within two se
   await world.stopAgent();
 });
 
-test('a server that is only busy is waited for: its line would be the longer at the next one', async () => {
+test('waits for a busy server instead of queuing the report on another', async () => {
   const world = await cellWorld({ servers: three });
   await world.clock.advance(10_000);
   world.servers.mode('busy');
@@ -101,7 +101,7 @@ test('a cell keeps its link with a server that answers pings, however late its h
   await world.stopAgent();
 });
 
-test('a cell ends a link that answers nothing, before its lease ends', async () => {
+test('closes an unresponsive link before the lease expires', async () => {
   const world = await cellWorld();
   await world.clock.advance(10_000);
   const before = world.servers.count('heartbeat');
@@ -112,7 +112,7 @@ test('a cell ends a link that answers nothing, before its lease ends', async () 
   await world.stopAgent();
 });
 
-test('a server without quorum is passed over', async () => {
+test('skips servers without quorum', async () => {
   const world = await cellWorld({ servers: three });
   await world.clock.advance(5_000);
   world.servers.mode('no-quorum', '10.0.0.1:7400');
@@ -124,7 +124,7 @@ test('a server without quorum is passed over', async () => {
   await world.stopAgent();
 });
 
-test('a link that broke is dialled again', async () => {
+test('reconnects a broken link', async () => {
   const world = await cellWorld({ servers: three });
   await world.clock.advance(5_000);
   world.servers.mode('down', '10.0.0.3:7400');
@@ -138,7 +138,7 @@ test('a link that broke is dialled again', async () => {
   await world.stopAgent();
 });
 
-test('assignments of several servers merge into one: what one server said is not undone by a slower one', async () => {
+test('merges assignments from several servers without letting a slower server undo them', async () => {
   const world = await cellWorld({ servers: three });
   await world.clock.advance(1_000);
   world.servers.desire({ guid: 'web', image: 'app', instances: 3 });
@@ -149,7 +149,7 @@ test('assignments of several servers merge into one: what one server said is not
   await world.stopAgent();
 });
 
-test('a message that cannot be read ends the link, and a new one starts from a full answer', async () => {
+test('closes the link on an unparsable message, then reconnects', async () => {
   const world = await cellWorld();
   await world.clock.advance(5_000);
   world.servers.say({ type: 'nonsense' } as never);
@@ -160,7 +160,7 @@ test('a message that cannot be read ends the link, and a new one starts from a f
   await world.stopAgent();
 });
 
-test('a server that joins is dialled, and one that left is not dialled again', async () => {
+test('connects to a server that joins, and does not reconnect to one that left', async () => {
   const world = await cellWorld({ servers: three, config: { servers: three.slice(0, 1) } });
   await world.stopAgent();
   world.servers.listed = three.slice(0, 2);
@@ -179,7 +179,7 @@ test('a server that joins is dialled, and one that left is not dialled again', a
   await world.stopAgent();
 });
 
-test('two addresses of one server end in one link', async () => {
+test('keeps one link to a server that has two addresses', async () => {
   const world = await cellWorld({ servers: ['10.0.0.1:7400', 'server-a:7400'] });
   await world.stopAgent();
   world.servers.listed = ['10.0.0.1:7400'];
@@ -192,7 +192,7 @@ test('two addresses of one server end in one link', async () => {
 
 const rules = { revision: 0, silent: [] };
 
-/** Only the links of a cell, and what they tell it. */
+/** Creates a cell's links without the rest of the cell, and records their callbacks. */
 function linksOf({ servers, clock }: CellWorld) {
   const told: string[] = [];
   const stop = new AbortController();
@@ -220,7 +220,7 @@ function linksOf({ servers, clock }: CellWorld) {
   return { links, told, end };
 }
 
-test('each server hears first on every connection how far the rules are, and then what is newest', async () => {
+test('sends the rules revision first on every connection, then the latest update', async () => {
   const world = await cellWorld({ servers: three.slice(0, 2) });
   await world.stopAgent();
   const { servers, clock } = world;
@@ -248,7 +248,7 @@ test('each server hears first on every connection how far the rules are, and the
   await end();
 });
 
-test('a server of an older release hears nothing of rules, because it would disconnect', async () => {
+test('does not send routing messages to an older server, which would disconnect', async () => {
   const world = await cellWorld();
   await world.stopAgent();
   const { links, end } = linksOf(world);
@@ -259,7 +259,7 @@ test('a server of an older release hears nothing of rules, because it would disc
   await end();
 });
 
-test('a server of an older release hears no word about sinks, because it would disconnect', async () => {
+test('does not send sink messages to an older server, which would disconnect', async () => {
   const { clock, servers, ...world } = await cellWorld();
   await world.stopAgent();
   const life = new AbortController();
@@ -281,7 +281,7 @@ test('a server of an older release hears no word about sinks, because it would d
   const asked = links.request('sink', { name: 'loki', id: 'a', version: 1 }, { signal });
   await expect(asked).rejects.toThrow('no server can be reached');
   await clock.advance(1_000);
-  // The fake server throws at a message that it does not know.
+  // The fake server throws on an unknown message.
   expect([links.status[0]?.live, servers.count('sink')]).toEqual([true, 0]);
   life.abort();
 });

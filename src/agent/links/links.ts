@@ -1,6 +1,6 @@
 /**
- * Keeps one connection to each server, and opens it again when it ends. A request goes to the server that answers best.
- * If that fails, it goes to the next one.
+ * Maintains one connection to each server, reconnecting as needed. Requests go to the most reliable server and fail
+ * over to the next.
  */
 
 import {
@@ -30,10 +30,7 @@ import { inTurn } from './in-turn.ts';
 import { dialDeadlineMs, dialTooLate, failed, knows, type Link, newLink, noServer } from './link.ts';
 import { newestOnly } from './newest-only.ts';
 
-/**
- * Much shorter than the lease of the presence. A server that has just started must hear from its cells before it calls
- * them lost.
- */
+/** Much shorter than the presence lease: cells must reconnect before a newly started server declares them lost. */
 const reconnect = { firstMs: 100, maxMs: 1_000 } as const;
 /** A busy server still answers a ping. A server without power answers nothing. */
 const silenceMs = 1_500;
@@ -50,28 +47,28 @@ const reports: ReadonlySet<CellRequestName> = new Set([
 
 export interface LinksOptions {
   readonly cellId: string;
-  /** The first servers, `host:port`. They tell the addresses of the others. */
+  /** Initial servers, as `host:port`. The others are discovered through them. */
   readonly servers: readonly string[];
-  /** Undefined until a server has told it. */
+  /** Undefined until a server has reported it. */
   readonly clusterId: string | undefined;
   readonly dial: Dial;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly log: Log;
   readonly signal: AbortSignal;
-  /** A connection works now, so failed requests can be tried again. */
+  /** Called when a connection becomes usable, so failed requests can be retried. */
   onLive(): void;
-  /** Receives the trust epoch that certificates should have. It may come several times. */
+  /** Receives the trust epoch that certificates should have. May be called repeatedly. */
   onTrust?: ((epoch: number) => void) | undefined;
-  /** Receives the addresses of all servers. They may come several times. */
+  /** Receives the addresses of all servers. May be called repeatedly. */
   onServers?: ((servers: readonly string[]) => void) | undefined;
   onAssignments(address: string, message: Assignments): void;
   onOpen(address: string, streamId: string, request: StreamRequest): void;
-  /** Somebody looks at these containers. */
+  /** Called when a client is watching the metrics of these containers. */
   onMeasure(order: MeasureOrder): void;
   /** Receives the list of services, after `tellRouting` has asked for it. */
   onServiceList?: ((address: string, message: ServicesMessage) => void) | undefined;
-  /** A connection that worked has ended. */
+  /** Called when a live connection closes. */
   onDown?: ((address: string) => void) | undefined;
 }
 
@@ -84,11 +81,11 @@ export interface LinkStatus {
 
 export interface RequestHow {
   readonly signal: AbortSignal;
-  /** For each server that is asked. */
+  /** Applies separately to each server tried. */
   readonly deadlineMs?: number;
 }
 
-/** Whether the answer is final. False: another try, or another server, may help. */
+/** True if the error is final, false if a retry or another server may succeed. */
 export function isDefinite(error: unknown): error is SkepError {
   if (!(error instanceof SkepError)) return false;
   const undecided =
@@ -105,11 +102,11 @@ export class Links {
   /** The servers of the cluster, from the last list. */
   #listed: ReadonlySet<string> = new Set();
   #clusterId: string | undefined;
-  /** The newest message of each type that has no answer. */
+  /** The latest one-way message of each type. */
   readonly #told = new Map<string, string>();
   /** Receives the list of routes, after `traffic` has asked for it. */
   onEdge: ((message: EdgeMessage) => void) | undefined;
-  /** Receives the sinks from each server, several times. */
+  /** Receives the sink list from each server. May be called repeatedly. */
   onSinks: ((sinks: SinkList) => void) | undefined;
   /** Resolves when the signal has aborted and all connections have ended. */
   readonly done: Promise<void>;
@@ -127,7 +124,7 @@ export class Links {
     return this.#clusterId;
   }
 
-  /** Such a server disconnects a cell that asks for something new. */
+  /** An older server disconnects a cell that sends a request it does not support. */
   get hasOlderServer(): boolean {
     return [...this.#links.values()].some(({ live, takesFigures }) => live && !takesFigures);
   }
@@ -137,9 +134,9 @@ export class Links {
   }
 
   /**
-   * Asks one server after the other until one gives a final answer. If a server is completely silent for 1.5 s after a
-   * report, the next one is asked too. Throws the final answer if it is an error, or the last error when no answer was
-   * final. The caller then tries again later.
+   * Tries servers in turn until one gives a final response. If a server sends nothing for 1.5 s after a report, the
+   * next one is tried in parallel. Throws a final error, or the last error if none was final, in which case the caller
+   * retries later.
    */
   async request<N extends CellRequestName>(
     method: N,
@@ -159,14 +156,14 @@ export class Links {
     return inTurn([first, ...others], (error) => signal.aborted || isDefinite(error));
   }
 
-  /** For servers that this host has learnt of in another way, when all that the cell knows may be gone. */
+  /** Adds servers discovered by other means, in case all known servers are gone. Does nothing while a link is live. */
   meet(servers: readonly string[]): void {
     if ([...this.#links.values()].some(({ live }) => live)) return;
     this.#listed = new Set([...this.#listed, ...servers]);
     for (const address of servers) this.#add(address);
   }
 
-  /** Older servers do not get it, because they would disconnect. A server that is too slow misses some. */
+  /** Sends metrics to the servers, except older ones, which would disconnect. A slow server misses some samples. */
   tellFigures(message: NamedMetrics): void {
     const { of, ...figures } = message;
     const names = message.isAll ? of.join(' ') : undefined;
@@ -184,8 +181,8 @@ export class Links {
   }
 
   /**
-   * Tells all servers how far the rules of this host are. A server that connects later hears it first. Without the first
-   * call no server sends its list of services.
+   * Reports this host's rules revision to all servers, and first thing on any later connection. Servers only send their
+   * service list after the first call.
    */
   tellRouting(routing: Routing): void {
     const text = JSON.stringify({ type: 'routing', ...routing });
@@ -257,7 +254,7 @@ export class Links {
     }
   }
 
-  /** Opens one connection and serves it until it ends. True when it had worked. */
+  /** Opens a connection and serves it until it closes. Returns true if it became live. */
   async #serve(link: Link, signal: AbortSignal): Promise<boolean> {
     const { address } = link;
     const { cellId, clock, dial } = this.#options;
@@ -287,12 +284,12 @@ export class Links {
     }
   }
 
-  /** Returns whether the connection had worked. */
+  /** Marks the link as down and returns whether it was live. */
   #down(link: Link, reason: string): boolean {
     const wasLive = link.live;
     const isNews = link.reason !== reason && !this.#options.signal.aborted && !link.stop.signal.aborted;
     const said = { server: link.address, reason };
-    // When a host starts, its own server answers later than the cell asks.
+    // Expected at boot, when the cell connects before the host's own server is ready.
     if (isNews && link.server === undefined) this.#options.log.info('link.waits', said);
     else if (isNews) this.#options.log.warn('link.down', said);
     const none = { connection: undefined, named: undefined, tell: undefined };
@@ -341,7 +338,7 @@ export class Links {
     this.#options.onLive();
   }
 
-  /** A server says welcome several times. */
+  /** Idempotent, because a server sends `welcome` more than once. */
   #startRouting(link: Link): void {
     const { connection } = link;
     if (connection === undefined || link.tell !== undefined) return;
@@ -349,15 +346,15 @@ export class Links {
     for (const [type, text] of this.#told) if (knows(link, type)) link.tell(text, type);
   }
 
-  /** A server that has left the cluster is not connected again when its connection ends. */
+  /** False for a server that has left the cluster, so the cell does not reconnect to it. */
   #isWanted(address: string): boolean {
     if (this.#listed.size === 0) return true;
     return this.#listed.has(address) || this.#options.servers.includes(address);
   }
 
   /**
-   * A server keeps only one connection for each cell. With two addresses for the same server, they would end each other
-   * for ever.
+   * A server keeps one connection per cell, so links to two addresses of the same server would keep displacing each
+   * other.
    */
   #dropAliases(link: Link, servers: readonly string[]): void {
     for (const other of this.#links.values()) {

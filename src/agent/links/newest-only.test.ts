@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { newestOnly } from './newest-only.ts';
 
-test('while one text is on its way, only the newest of the others waits', async () => {
+test('queues only the newest message while a send is in flight', async () => {
   const sent: string[] = [];
   const ways: (() => void)[] = [];
   const pass = newestOnly((text) => {
@@ -15,7 +15,7 @@ test('while one text is on its way, only the newest of the others waits', async 
   expect(sent).toEqual(['1', '3']);
 });
 
-test('a connection that has ended takes nothing, and nothing is left for later', async () => {
+test('drops queued messages when a send fails', async () => {
   const sent: string[] = [];
   const pass = newestOnly(async (text) => {
     sent.push(text);

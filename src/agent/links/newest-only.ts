@@ -1,6 +1,5 @@
 /**
- * Sends texts of which only the newest of each kind counts. While one is on its way, the next waits, and a later one
- * replaces it. What a connection does not take is lost with it.
+ * Sends one message at a time, queuing only the newest of each kind. If a send fails, the queued messages are dropped.
  */
 export function newestOnly(send: (text: string) => Promise<void>): (text: string, kind?: string) => void {
   const next = new Map<string, string>();

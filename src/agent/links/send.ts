@@ -3,7 +3,7 @@ import { type ChannelName, type Control, packFrame } from '../../api/cells/strea
 import { errorBodyOf } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
 
-/** Resolves when the connection has taken the frame. Throws `Unavailable` when it has ended. */
+/** Resolves once the socket has accepted the frame. Throws `Unavailable` if it is closed. */
 export async function sendControl(socket: Socket, message: Control): Promise<void> {
   await sendText(socket, 'control', JSON.stringify(message));
 }
@@ -13,7 +13,7 @@ export async function sendData(socket: Socket, data: unknown): Promise<void> {
   await sendText(socket, 'stdout', JSON.stringify(data));
 }
 
-/** The last frame when the stream could not be served. */
+/** Sends the final frame of a stream that failed. */
 export async function sendError(socket: Socket, error: unknown): Promise<void> {
   const { code, message, hint, field } = errorBodyOf(error);
   await sendControl(socket, { kind: 'error', code, message, hint, field });

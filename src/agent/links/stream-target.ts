@@ -1,15 +1,15 @@
-/** Finds the container that a stream is about. */
+/** Finds the target container of a stream. */
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Container } from '../core/container.ts';
 
-/** The container of a stream: by instance guid or attempt, and for crashed ones also by index. */
+/** Identifies a container by instance GUID or task attempt. A crashed container can also be found by index. */
 export interface StreamTarget {
   readonly instanceGuid: string;
   readonly index?: { readonly guid: string; readonly index: number } | undefined;
-  /** Absent: the main container. */
+  /** Defaults to the main container. */
   readonly sidecar?: string | undefined;
-  /** The container that has the network of the instance, which may be a sidecar. */
+  /** Selects the container that owns the instance's network, which may be a sidecar. */
   readonly hasNetwork?: boolean | undefined;
 }
 

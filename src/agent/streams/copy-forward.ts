@@ -1,4 +1,4 @@
-/** Serves the streams of `skep cp` and `skep forward`. The agent loads this at its first use. */
+/** Serves the streams of `skep cp` and `skep forward`. Loaded on first use. */
 
 import type { CopyForwardRequest } from '../../api/cells/copy-forward.ts';
 import { untilAborted } from '../../base/clock.ts';
@@ -15,7 +15,7 @@ import { target } from '../links/stream-target.ts';
 import { copyIntoWriter } from '../mirror/writers.ts';
 import type { StreamsOptions } from './streams.ts';
 
-/** Half of the streams of a cell stay for logs, consoles and volumes. */
+/** Leaves half of the cell's streams for logs, consoles and volumes. */
 export const streamsMax = 128;
 
 export function copyForwardStreams(

@@ -1,4 +1,4 @@
-/** Answers the questions about images that the engine or a registry decides. */
+/** Handles image requests by calling the engine or a registry. */
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import type { Runtime } from '../runtime.ts';
 

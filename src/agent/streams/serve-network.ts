@@ -1,4 +1,4 @@
-/** Answers the questions of a server about the ports, addresses and connections of this host. */
+/** Handles server requests about this host's ports, addresses and connections. */
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import type { PortTry } from '../../api/status/port-tries.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -12,7 +12,7 @@ import type { Runtime } from '../runtime.ts';
 export interface NetworkParts {
   readonly cellId: string;
   readonly runtime: Runtime;
-  /** Absent: this host has no service addresses. */
+  /** Undefined if this host has no service addresses. */
   readonly router?: Pick<Router, 'listeners' | 'connections'> | undefined;
   readonly portTries?: Pick<Kernel, 'arrivedTries'> | undefined;
   readonly edge?: Pick<Edge, 'requests'> | undefined;

@@ -50,7 +50,7 @@ async function open(world: CellWorld, request: StreamRequest): Promise<{ socket:
 const send = (socket: Socket, message: Control): Promise<void> =>
   socket.send(packFrame('control', new TextEncoder().encode(JSON.stringify(message))));
 
-test('logs come as JSON lines on their own channel, then the end', async () => {
+test('streams logs as JSON lines on stdout, followed by an exit message', async () => {
   const { world, instanceGuid } = await running({ images: { app: { writes: ['one', 'two', 'three'] } } });
   const request = { kind: 'logs', instanceGuid, follow: false, tail: 2, previous: false } as const;
   const { seen } = await open(world, request);
@@ -60,7 +60,7 @@ test('logs come as JSON lines on their own channel, then the end', async () => {
   await world.stopAgent();
 });
 
-test('a log that is followed ends with the exit status of its container', async () => {
+test("a followed log ends with the container's exit status", async () => {
   const app = { writes: ['last words'], exits: { afterMs: 60_000, code: 3 } };
   const { world, instanceGuid } = await running({ images: { app } });
   const { seen } = await open(world, { kind: 'logs', instanceGuid, follow: true, previous: false });
@@ -71,14 +71,14 @@ test('a log that is followed ends with the exit status of its container', async 
   await world.stopAgent();
 });
 
-test('an agent that stops does not say that a log has ended', async () => {
+test('does not report the end of a log when the agent stops', async () => {
   const { world, instanceGuid } = await running({ images: { app: { writes: ['one'] } } });
   const { seen } = await open(world, { kind: 'logs', instanceGuid, follow: true, previous: false });
   await world.stopAgent();
   expect(controls(seen).map(({ kind }) => kind)).not.toContain('exit');
 });
 
-test('the log of the container that crashed before can be read', async () => {
+test('serves the log of the previous, crashed container', async () => {
   const app = { writes: ['last words'], exits: { afterMs: 1_000, code: 1 } };
   const { world } = await running({ images: { app } });
   await world.until(() => world.servers.actual('web').crashCount === 1);
@@ -89,7 +89,7 @@ test('the log of the container that crashed before can be read', async () => {
   await world.stopAgent();
 });
 
-test('the log of what crashed can be read while nothing is claimed for its index', async () => {
+test("serves a crashed container's log while its index is unclaimed", async () => {
   const app = { writes: ['last words'], exits: { afterMs: 1_000, code: 1 } };
   const { world } = await running({ images: { app } });
   await world.until(() => world.servers.actual('web').crashCount === 1);
@@ -105,7 +105,7 @@ test('the log of what crashed can be read while nothing is claimed for its index
   await world.stopAgent();
 });
 
-test('no earlier container is said in words', async () => {
+test('returns a clear error if there is no previous container', async () => {
   const { world, instanceGuid } = await running({});
   const { seen } = await open(world, { kind: 'logs', instanceGuid, follow: false, previous: true });
   expect(controls(seen)).toEqual([
@@ -134,7 +134,7 @@ test('[diego 228] exec carries output and the exit status', async () => {
   await world.stopAgent();
 });
 
-test('input goes in and its end ends the process', async () => {
+test('forwards stdin, and the process exits at end of input', async () => {
   const { world, instanceGuid } = await running({});
   const { seen, socket } = await open(world, {
     kind: 'exec',
@@ -168,7 +168,7 @@ test('a signal reaches the process', async () => {
   await world.stopAgent();
 });
 
-test('a frame that is no control message ends nothing', async () => {
+test('survives a malformed control frame', async () => {
   const { world, instanceGuid } = await running({});
   const { socket } = await open(world, {
     kind: 'exec',
@@ -184,7 +184,7 @@ test('a frame that is no control message ends nothing', async () => {
   await world.stopAgent();
 });
 
-test('exec into an instance that does not run is refused with a reason', async () => {
+test('rejects exec with NotRunning if the instance is not running', async () => {
   const { world } = await running({});
   const request = { kind: 'exec', instanceGuid: 'nosuch', args: ['sh'], tty: false, stdin: false } as const;
   const { seen } = await open(world, { ...request, args: ['sh'] });
@@ -192,7 +192,7 @@ test('exec into an instance that does not run is refused with a reason', async (
   await world.stopAgent();
 });
 
-test('what is being done with an instance is told while it is claimed', async () => {
+test('reports the startup activity of a claimed instance', async () => {
   const images = { app: { pullMs: 20_000, startMs: 5_000, answers: () => undefined } };
   const world = await cellWorld({ images });
   world.servers.desire({ guid: 'web', image: 'app', checks: [{ kind: 'tcp', port: 80 }], ports: [80] });
@@ -228,14 +228,14 @@ test('what is being done with an instance is told while it is claimed', async ()
   await world.stopAgent();
 });
 
-test('an instance that the cell has not heard of is a refusal in words', async () => {
+test('returns ResourceNotFound for an unknown instance', async () => {
   const { world } = await running({});
   const { seen } = await open(world, { kind: 'consoles', instanceGuid: 'nosuch', doing: true });
   expect(controls(seen)).toEqual([expect.objectContaining({ kind: 'error', code: 'ResourceNotFound' })]);
   await world.stopAgent();
 });
 
-test('a request of a newer server is refused on its stream, and the link goes on', async () => {
+test('rejects an unknown request from a newer server without closing the link', async () => {
   const { world } = await running({});
   const { seen } = await open(world, { kind: 'weather', of: 'tomorrow' } as never);
   expect(controls(seen)).toEqual([expect.objectContaining({ kind: 'error', code: 'InvalidRequest' })]);
@@ -243,7 +243,7 @@ test('a request of a newer server is refused on its stream, and the link goes on
   await world.stopAgent();
 });
 
-test('a client that goes away hangs its process up', async () => {
+test('sends SIGHUP, then SIGKILL, to the process when its client disconnects', async () => {
   const { world, instanceGuid } = await running({});
   const { socket } = await open(world, { kind: 'exec', instanceGuid, args: ['cat'], tty: true, stdin: true });
   socket.close();

@@ -42,9 +42,9 @@ import { answerAboutNetwork, type NetworkParts } from './serve-network.ts';
 import { untilEnded } from './until-ended.ts';
 
 const dialDeadlineMs = 5_000;
-/** When the client of a process is gone, the process is asked to end, and killed after this time. */
+/** Grace period between SIGHUP and SIGKILL after a process's client disconnects. */
 const hangUpGraceMs = 2_000;
-/** More streams at once are refused. */
+/** Concurrent streams beyond this limit are rejected. */
 const maxStreams = 256;
 
 export interface StreamsOptions extends RebootParts, NetworkParts {
@@ -76,11 +76,11 @@ export interface StreamsOptions extends RebootParts, NetworkParts {
   prepare?(request: PrepareRequest, signal: AbortSignal): Promise<Prepared>;
   readonly cellId: string;
   find(query: StreamTarget, previous: boolean): Container | undefined;
-  /** Undefined unless it is the attempt of an interactive task. */
+  /** Returns undefined unless `instanceGuid` identifies an attempt of an interactive task. */
   clientOf?(instanceGuid: string): { join(signal: AbortSignal): Promise<ProcessStream> } | undefined;
-  /** What the cell knows about the end of a container beside what the engine says. */
+  /** Returns the cell's own details about a container's exit, which supplement the engine's. */
   endOf(container: Container): LogEnd;
-  /** What the cell is doing with an instance. Undefined: it does not know the instance. */
+  /** Returns what the cell is doing with an instance, or undefined if the instance is unknown. */
   tell(instanceGuid: string, index: StreamTarget['index']): InstanceActivity | undefined;
 }
 
@@ -108,7 +108,7 @@ export function serveStreams(options: StreamsOptions): Streams {
         throw new SkepError('Busy', `this host has reached the limit of ${maxStreams} streams`);
       await serveKind(options, socket, request, ended);
     } catch (error) {
-      // To read a log, the engine may start the log driver again.
+      // Mask secrets in the error, because reading a log can make the engine restart the log driver.
       const shown =
         request.kind === 'logs'
           ? hiddenError(error, options.secrets.errorHider(request.instanceGuid))
@@ -251,14 +251,14 @@ async function serveLogs(
     await socket.send(packFrame(stream, encoder.encode(JSON.stringify(frame))));
   }
   const ended = follow && !signal.aborted ? await untilEnded(options, container, signal) : container;
-  // After an error a client that follows opens the log again.
+  // The error makes a following client reopen the log.
   if (signal.aborted || (follow && ended.state === 'running'))
     throw new SkepError(
       'Unavailable',
       `the agent or the container engine on ${options.cellId} is restarting`,
     );
   const end = ended.state === 'exited' ? endOf(options, ended) : undefined;
-  // Older clients know only the status, and only of a log that was followed.
+  // Older clients understand only the exit code, and only for a followed log.
   const code = follow ? end?.code : undefined;
   await sendControl(socket, { kind: 'exit', ...(code !== undefined && { code }), ...(end && { end }) });
 }
@@ -317,9 +317,7 @@ async function pumpOutput(socket: Socket, process: ProcessStream): Promise<boole
   return true;
 }
 
-/**
- * Passes the input of the client on, in order. It reads the next frame only when the process has taken the last one.
- */
+/** Forwards client input in order, reading the next frame only after the process has accepted the previous one. */
 async function pumpInput(socket: Socket, process: ProcessStream): Promise<void> {
   for await (const data of socket.messages) {
     const frame = typeof data === 'string' ? undefined : unpackFrame(data);
@@ -334,7 +332,7 @@ async function control(socket: Socket, process: ProcessStream, payload: Uint8Arr
   if (message.kind === 'signal')
     await process.kill(message.name).catch((error: unknown) => {
       if (!(error instanceof SkepError)) throw error;
-      // Otherwise Ctrl-C would do nothing, and say nothing.
+      // Notify the client, or Ctrl-C would fail silently.
       const { code, message: text, hint } = error;
       return sendControl(socket, {
         kind: 'notice',
@@ -346,7 +344,7 @@ async function control(socket: Socket, process: ProcessStream, payload: Uint8Arr
   if (message.kind === 'endInput') process.endInput();
 }
 
-/** The client is gone. Sends SIGHUP, as a lost terminal does, then SIGKILL to the process and its children. */
+/** Handles a client disconnect like a terminal hangup: sends SIGHUP, then SIGKILL to the process and its children. */
 async function hangUp(options: StreamsOptions, process: ProcessStream): Promise<void> {
   const ended = process.exitCode.then(
     () => undefined,

@@ -1,12 +1,15 @@
-/** Waits for the end of a container whose log has ended. */
+/** Waits for a container to exit after its log has ended. */
 import type { Clock } from '../../base/clock.ts';
 import type { Container, Runtime } from '../runtime.ts';
 
-/** The engine closes the log of a container a moment before it reports its end. */
+/** The engine closes a container's log shortly before it reports the exit. */
 const endDeadlineMs = 2_000;
 const endPollMs = 50;
 
-/** Without an answer of the engine in time, the container as it was known. One that was removed has just ended. */
+/**
+ * Polls until the container exits, returning its last known state on timeout. A removed container is treated as having
+ * just exited.
+ */
 export async function untilEnded(
   { runtime, clock }: { readonly runtime: Runtime; readonly clock: Clock },
   before: Container,

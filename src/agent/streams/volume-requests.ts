@@ -1,4 +1,4 @@
-/** Serves what servers ask about volumes. */
+/** Handles volume requests from servers. */
 
 import type { VolumeAsk } from '../../api/volumes/volume-asks.ts';
 import type { Socket } from '../../base/socket.ts';
@@ -13,7 +13,7 @@ import { CellCopies } from '../volumes/cell-copies.ts';
 import { checkCopy, requireComplete } from '../volumes/check-copy.ts';
 import { compareWithIndex, sendIndex } from '../volumes/compare-copy.ts';
 
-/** @param options has the ports of the host that an ask may need */
+/** @param options provides the host adapters that a request may need */
 export function volumeAsks(cell: CellContext, options: CellOptions): StreamService<VolumeAsk> {
   const backups = new BackupService(cell, options.backupTools, options.imageFiles, async (path) => {
     const owner = await options.hostPaths?.ownerOf(path);

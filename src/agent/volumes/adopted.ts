@@ -1,4 +1,4 @@
-/** Docker's own volumes on this cell: which there are, who runs on them, and their adoption as sets. */
+/** Lists the Docker volumes on this cell and the containers using them, and adopts them as Skep volumes. */
 
 import { matchesGlob } from 'node:path';
 import type { DockerVolume, EngineSurvey, ForeignAsk } from '../../api/applications/foreign-shapes.ts';
@@ -15,7 +15,7 @@ import { onDisk } from './open.ts';
 
 /** A plan does not wait for the size of a volume with millions of files. */
 const measureMs = 3_000;
-/** A waiting container looks again sooner than this. */
+/** A waiting container retries more often than this. */
 const awaitedMs = 5_000;
 
 type Ask<A> = Extract<ForeignAsk, { action: A }>;
@@ -23,7 +23,7 @@ type Ask<A> = Extract<ForeignAsk, { action: A }>;
 export class AdoptedVolumes {
   readonly #foreign: Foreign | undefined;
   readonly #cell: () => CellParts;
-  /** By Docker volume: when a container last waited for it, by the monotonic clock. */
+  /** When a container last waited for each Docker volume, on the monotonic clock. */
   readonly #awaitedAt = new Map<string, number>();
 
   constructor(foreign: Foreign | undefined, cell: () => CellParts) {
@@ -52,7 +52,7 @@ export class AdoptedVolumes {
     }
   }
 
-  /** Throws `MountWait` while a foreign container runs on the set. */
+  /** Throws `MountWait` while a container that Skep does not manage is using the volume. */
   async requireAlone({ docker, ...label }: SetLabel, signal: AbortSignal): Promise<void> {
     if (docker === undefined) return;
     const [user] = await onDisk(async () => (await this.#foreign?.users(docker.name, signal)) ?? []);
@@ -63,7 +63,7 @@ export class AdoptedVolumes {
     );
   }
 
-  /** The Docker volume stays, and nothing of Skep holds it any more. */
+  /** Releases Skep's hold on the Docker volume without deleting it. */
   async release(setId: string, signal: AbortSignal): Promise<void> {
     const { docker } = (await this.#cell().volumes.folders.list()).find(({ id }) => id === setId) ?? {};
     if (docker !== undefined) await this.#foreign?.release(docker.name, signal);
@@ -102,7 +102,7 @@ export class AdoptedVolumes {
   async #setOf(name: string): Promise<SetLabel | undefined> {
     const { folders } = this.#cell().volumes;
     for (const { id, docker } of await folders.list()) {
-      // The label of a Docker volume that was removed and created again does not count.
+      // Ignore the label if the Docker volume was removed and recreated.
       const label = docker?.name === name ? await folders.read(id) : undefined;
       if (label !== undefined) return label;
     }

@@ -15,7 +15,7 @@ export async function requireConsent(
   { instanceGuid, isRestart, signal }: Starting,
 ): Promise<void> {
   const { actual, asksFirst } = assigned.lrps.get(instanceGuid) ?? {};
-  // What replaces a crashed container must start without a server too.
+  // A crashed container must be able to restart without a server.
   if (asksFirst !== true || isRestart === true || actual?.instanceGuid === undefined) return;
   const asked = { guid: actual.guid, index: actual.index, instanceGuid: actual.instanceGuid };
   await links.request('mayStart', asked, { signal }).catch((error: unknown) => {
@@ -23,7 +23,10 @@ export async function requireConsent(
   });
 }
 
-/** Throws `MountWait` while an unknown container of its index may write to its host directories or `VOLUME`s. The servers stop that one. */
+/**
+ * Throws `MountWait` while a stray container of the same index may be writing to its bind mounts or `VOLUME`s. The
+ * servers stop the stray.
+ */
 export async function requireNoStrayWriter(
   cell: CellParts,
   assigned: Assigned,

@@ -1,4 +1,4 @@
-/** The part of a cell that sends its volumes to other cells, and receives theirs. */
+/** Sends volumes to other cells and receives volumes from them. */
 import type { ReceiveAsk, SendAsk } from '../../api/volumes/copy-asks.ts';
 import { CopyWire } from '../../base/copy-wire.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -21,7 +21,7 @@ export class CellCopies {
   readonly #cell: Cell;
   readonly #tools: Tools;
   readonly #direct: DirectLines | undefined;
-  /** The copy that arrives for each volume. */
+  /** The incoming transfer for each volume. */
   readonly #arriving = new Map<
     string,
     { readonly stop: AbortController; readonly ended: Promise<unknown> }
@@ -45,7 +45,7 @@ export class CellCopies {
     });
   }
 
-  /** An earlier copy of the same volume is ended first. Its server has given it up, or no longer leads. */
+  /** Cancels any earlier transfer of the same volume first: its server has abandoned it or is no longer the leader. */
   async #receive(copying: Copying, ask: ReceiveAsk): Promise<void> {
     const stop = new AbortController();
     const signal = AbortSignal.any([copying.signal, stop.signal]);

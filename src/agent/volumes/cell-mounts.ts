@@ -1,4 +1,4 @@
-/** Gives new containers their volumes and host directories. A container waits until it can have all of them. */
+/** Prepares volumes and bind mounts for new containers. A container waits until all of its mounts are available. */
 
 import type { AssignedVolume, AssignedVolumes } from '../../api/volumes/volume-protocol.ts';
 import { pause } from '../../base/clock.ts';
@@ -28,7 +28,7 @@ interface Prepared {
   readonly mounts: ContainerMount[];
   readonly sets: MountedSet[];
   readonly joined: string[];
-  /** Paths at which a container could have put a link. */
+  /** Paths that a container could replace with a symlink. */
   readonly watched: ResolvedPath[];
 }
 
@@ -43,16 +43,19 @@ interface Options {
 
 export class CellMounts {
   readonly #options: Options;
-  /** By instance guid, while the container is created. */
+  /** Mounts of the containers being created, by instance guid. */
   readonly #prepared = new Map<string, Prepared>();
-  /** By the id of the volume: the epoch to which a majority of the servers has agreed, as far as this agent knows. */
+  /** The latest epoch that this agent knows a quorum has confirmed, by volume ID. */
   readonly #agreed = new Map<string, number>();
 
   constructor(options: Options) {
     this.#options = options;
   }
 
-  /** Calls `start` once the mounts are ready and the cell may create one more container. Nothing pauses or switches its volumes meanwhile. */
+  /**
+   * Calls `start` once the mounts are ready and a creation slot is free. The volumes cannot be paused or switched
+   * during the call.
+   */
   async run(starting: Starting, start: () => Promise<void>): Promise<void> {
     const { clock, log } = this.#options.cell();
     const { signal, patienceMs = Infinity } = starting;
@@ -81,8 +84,7 @@ export class CellMounts {
   }
 
   /**
-   * Notes the epochs of a running container as agreed. It started with the consent of the servers, even under an
-   * earlier agent.
+   * Records a running container's epochs as confirmed. The servers approved its start, even if under a previous agent.
    */
   sawRunning({ volumes = [] }: ContainerIdentity): void {
     for (const { volumeId, epoch } of volumes)
@@ -133,11 +135,11 @@ export class CellMounts {
     return record;
   }
 
-  /** Checks and opens all that the container mounts. The caller holds the turns of its volumes. */
+  /** Validates and opens all of the container's mounts. The caller holds the volume locks. */
   async #prepare(starting: Starting, uses: readonly Use[]): Promise<Prepared> {
     const prepared: Prepared = { mounts: [], sets: [], joined: [], watched: [] };
 
-    // What the cell refuses comes first, before any volume is touched.
+    // Reject disallowed mounts before touching any volume.
     for (const mount of starting.work.mounts ?? [])
       if (mount.kind === 'host' && !(await onDisk(() => isMissingTimeFile(this.#paths, mount.source))))
         await this.#addHostPath(prepared, starting.work.domain, mount, mount);
@@ -160,7 +162,7 @@ export class CellMounts {
     return prepared;
   }
 
-  /** The set to mount. Throws `MountWait` when the volume has changed while the container waited for its turn. */
+  /** Returns the copy to mount. Throws `MountWait` if the volume changed while waiting for the lock. */
   #currentSet({ record, mount }: Use): MountedSet {
     const { volumeId, data: setId, epoch } = record;
     const latest = this.#recordOf({ ...record, mount });
@@ -169,7 +171,7 @@ export class CellMounts {
     return { volumeId, setId, epoch, isReadOnly: mount.readOnly === true };
   }
 
-  /** Opens a volume of which this cell is the home, and remembers that the servers have agreed to its epoch. */
+  /** Opens a volume stored on this cell, and records its epoch as confirmed. */
   async #open(starting: Starting, record: AssignedVolume, isWritten: boolean): Promise<void> {
     const isAgreed = starting.isRestart === true && this.#agreed.get(record.volumeId) === record.epoch;
     await onDisk(() => undoFill(this.#options.cell(), record.data));
@@ -210,7 +212,7 @@ export class CellMounts {
     return await fill(cell, mount, { image, set, root, signal });
   }
 
-  /** Throws `MountWait` while another container must end before this one may use the volume. */
+  /** Throws `MountWait` if another container must exit before this one can use the volume. */
   async #requireFree(starting: Starting, record: AssignedVolume, set: MountedSet): Promise<void> {
     const { user, instanceGuid, signal } = starting;
     const running = await this.#options.cell().volumes.mounting(set.volumeId, signal);
@@ -232,7 +234,7 @@ export class CellMounts {
     throw new MountWait(`volume ${volumeText(record)} is in use: ${why}`);
   }
 
-  /** Mounts the active copy, or a directory in it. An empty volume gets the files of the image first. */
+  /** Mounts the active copy or a subdirectory of it. An empty volume is first populated from the image. */
   async #addSet(prepared: Prepared, starting: Starting, { record, mount }: Use): Promise<void> {
     const {
       volumes: { folders },
@@ -295,7 +297,7 @@ export class CellMounts {
     prepared.mounts.push({ kind: 'driver', ...driver, ...place, isFilled: mount.noCopy !== true });
   }
 
-  /** Returns the path without links. */
+  /** Returns the path with symlinks resolved. */
   async #addHostPath(
     prepared: Prepared,
     domain: string,
@@ -314,7 +316,7 @@ export class CellMounts {
     const grants = this.#assigned.directoryGrants?.find((grant) => grant.domain === domain);
     const path = await this.#resolve(prepared, source, isMade, async (real, isMissing) => {
       await requireGranted(this.#paths, grants, { source, readOnly }, real);
-      // To make a directory is to write.
+      // Creating a directory requires write access.
       const refusal = hostMountRefusal(
         { source: real, readOnly: readOnly && !(isMade && isMissing) },
         allowed,
@@ -331,8 +333,8 @@ export class CellMounts {
   }
 
   /**
-   * The engine gets the path without links, so a link that changes later changes nothing.
-   * @param check throws a refusal
+   * Resolves symlinks before the path is passed to the engine, so changing them later has no effect.
+   * @param check throws if the path is not allowed
    */
   async #resolve(
     prepared: Prepared,
@@ -352,8 +354,8 @@ export class CellMounts {
   }
 
   /**
-   * Starts the container, and kills it if a mounted path was replaced meanwhile. The engine follows each path once
-   * more, and a part of it may have become a link by then.
+   * Starts the container, and kills it if a mounted path was replaced during startup. The engine resolves each path
+   * again, and a component may have become a symlink by then.
    */
   async #startWatched(
     instanceGuid: string,

@@ -1,4 +1,4 @@
-/** The volumes of one cell, for all that reads or writes their data: containers, copies, backups and snapshots. */
+/** Coordinates access to a cell's volumes by containers, transfers, backups and snapshots. */
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
@@ -17,7 +17,7 @@ interface Options {
   readonly log: Log;
   readonly signal: AbortSignal;
   owner(): SpecOwner;
-  /** Brings in data that belongs to the volume but lies outside it. No container runs on it meanwhile. */
+  /** Moves in data that belongs to the volume but is stored outside it. Called while no container uses the volume. */
   gather?(volumeId: string): Promise<void>;
   /** Whether the volume is known to be unused without asking Docker. */
   isHandedOver?(volumeId: string): Promise<boolean>;
@@ -28,7 +28,7 @@ export class CellVolumes {
   readonly leases: VolumeLeases;
   readonly watchdog: Watchdog | undefined;
   readonly #options: Options;
-  /** How many jobs work on each set. */
+  /** The number of jobs using each copy. */
   readonly #users = new Map<string, number>();
 
   constructor(options: Options) {
@@ -44,7 +44,7 @@ export class CellVolumes {
     throw new SkepError('InvalidConfig', 'this host has no volume directory');
   }
 
-  /** The containers that run and mount the volume, as the engine says now. */
+  /** Queries the engine for the running containers that mount the volume. */
   async mounting(volumeId: string, signal: AbortSignal): Promise<Container[]> {
     const { clusterId, cellId } = this.#options.owner();
     const only = ({ volumes = [] }: Container['identity']) =>
@@ -53,14 +53,14 @@ export class CellVolumes {
     return all.filter(({ state }) => state === 'running');
   }
 
-  /** Whether a container that mounts one of the volumes runs. */
+  /** Whether a running container mounts any of the volumes. */
   async isInUse(volumeIds: readonly string[], signal: AbortSignal): Promise<boolean> {
     return (await Promise.all(volumeIds.map((id) => this.mounting(id, signal)))).flat().length > 0;
   }
 
   /**
-   * Runs the work while all containers that mount the volumes are paused, and none starts. Throws `PauseTooLong`.
-   * There is no limit when no container runs.
+   * Runs `work` with all containers that mount the volumes paused and new starts blocked. Throws `PauseTooLong`. The
+   * limit does not apply if no container is running.
    */
   whilePaused<T>(
     volumeIds: readonly string[],
@@ -75,7 +75,10 @@ export class CellVolumes {
     return this.leases.alone(volumeIds, signal, () => this.pauses.during(running, pauseLimit, work));
   }
 
-  /** Runs the work while no container that mounts the volume starts. Throws `ResourceConflict` when one still runs. */
+  /**
+   * Runs `work` while blocking container starts on the volume. Throws `ResourceConflict` if a container is still
+   * running.
+   */
   whileStopped<T>(volumeId: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     return this.inTurn(volumeId, signal, async () => {
       const [container] = (await this.#options.isHandedOver?.(volumeId))
@@ -91,12 +94,12 @@ export class CellVolumes {
     });
   }
 
-  /** Pauses, starts of containers and changes of labels happen one after the other for each volume. */
+  /** Serializes pauses, container starts and label changes for each volume. */
   inTurn<T>(volumeId: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     return this.leases.inTurn([volumeId], signal, work);
   }
 
-  /** The cell removes no set while a job reads or writes it. */
+  /** Protects a copy from removal while a job reads or writes it. */
   async using<T>(setId: string, work: () => Promise<T>): Promise<T> {
     this.#users.set(setId, (this.#users.get(setId) ?? 0) + 1);
     try {
@@ -108,7 +111,7 @@ export class CellVolumes {
     }
   }
 
-  /** An adopted Docker volume may lie on another disk than the sets, and a snapshot cannot cross disks. */
+  /** An adopted Docker volume may be on a different disk than the other copies, and snapshots cannot span disks. */
   async canSnapshot(setId: string): Promise<boolean> {
     const { folders } = this;
     return (await folders.disk()).canSnapshot && (await folders.read(setId))?.docker?.isApart !== true;
@@ -119,8 +122,8 @@ export class CellVolumes {
   }
 
   /**
-   * The directory of the active copy, for a job that reads it. Throws unless this disk has that set, complete and of no
-   * later epoch.
+   * Returns the directory of the active copy, for reading. Throws if the copy is missing, incomplete or from a later
+   * epoch.
    */
   async dataPath(volume: {
     readonly id: string;

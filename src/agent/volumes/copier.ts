@@ -6,11 +6,11 @@ import type { Listing } from './core/listing.ts';
 
 /** The connection between one `send` and one `receive`. */
 export interface Line {
-  /** Resolves when the connection has taken the bytes. */
+  /** Resolves when the connection has accepted the bytes. */
   write(bytes: Uint8Array): Promise<void>;
-  /** Ends when the program at the other end has ended. Read it to its end. */
+  /** Ends when the remote program exits. Must be fully consumed. */
   readonly chunks: AsyncIterable<Uint8Array>;
-  /** The program at this end has ended. */
+  /** Signals that the local program has exited. */
   end(): Promise<void>;
 }
 
@@ -18,56 +18,56 @@ export interface Listed {
   readonly listing: Listing;
   /** Inodes of files that a process has mapped for writing. */
   readonly mapped: ReadonlySet<string>;
-  /** When the listing began, by both clocks. */
+  /** When the listing started, in wall-clock and monotonic time. */
   readonly begunAt: { readonly now: number; readonly monotonic: number };
 }
 
 export interface ListOptions {
-  /** With the last listing of the same directory, it takes little more than to stat each file. */
+  /** The previous listing of the directory. Reduces the cost to little more than a stat per file. */
   readonly before?: Listed | undefined;
-  /** `true`: programs write meanwhile, so files may vanish. */
+  /** Whether the directory is being written to, so files may vanish. */
   readonly isLive?: boolean | undefined;
-  /** A process of each container that uses the directory. */
+  /** One PID for each container that uses the directory. */
   readonly pids?: readonly number[] | undefined;
 }
 
-/** Makes the proofs of one directory. */
+/** Computes proofs (checksums) of one directory. */
 export interface Prover extends Pick<Digests, 'sample' | 'findMismatch'> {
-  /** Whether this very directory was at this path in every proof since that time. */
+  /** Whether this directory inode was at this path in every proof since the given time. */
   wasThere(since: number, path: string, inode: string): boolean;
   /**
-   * Reads those of these files whose content it does not know, so that a proof need not.
-   * @param options `clones`: the directory that holds them in place of the prover's own
+   * Hashes the files that have no known digest, so `prove` does not have to read them.
+   * @param options `clones`: an alternative directory to read the files from
    */
   read(
     files: Listing,
     options: ReadOptions & { readonly clones?: string },
     signal: AbortSignal,
   ): Promise<void>;
-  /** Programs may run again, if `read` has got each file that had changed when this was listed. */
+  /** Safe to call after writes resume, provided `read` has covered every changed file in the listing. */
   prove(listing: Listing, settledAt: number, signal: AbortSignal): Promise<Proof>;
-  /** Keeps what the last proof has read for the next prover of the set. */
+  /** Saves the digests from the last proof for the copy's next prover. */
   remember(): Promise<void>;
 }
 
-/** A call settles only when its programs have ended. It throws `InsufficientResources` when the disk is full. */
+/** Calls settle only after their processes have exited. They throw `InsufficientResources` when the disk is full. */
 export interface Copier {
   /** Throws `InvalidConfig` when a program is missing. */
   check(signal: AbortSignal): Promise<void>;
   /**
-   * Writes the data of the directory to the disk. Each change from the returned time on shows in a ctime, also one through
-   * a shared mapping.
+   * Flushes the directory to disk. Every change after the returned time updates a ctime, including writes through a
+   * shared mapping.
    */
   flush(path: string, signal: AbortSignal): Promise<number>;
   list(path: string, options: ListOptions, signal: AbortSignal): Promise<Listed>;
   /**
-   * @param setFolder holds the label of the set, and what its provers remember
-   * @param isAnew it trusts nothing that earlier provers have read
+   * @param setFolder holds the copy's label and saved digests
+   * @param isAnew ignore the digests saved by earlier provers
    */
   prover(path: string, setFolder: string, isAnew: boolean): Promise<Prover>;
-  /** Puts the changed files into an empty directory, where they share their blocks with the originals. */
+  /** Clones the changed files into an empty directory, sharing blocks with the originals. */
   clone(from: string, to: string, changes: Changes, source: Listing, signal: AbortSignal): Promise<void>;
   send(path: string, run: CopyRun, line: Line, signal: AbortSignal): Promise<void>;
-  /** Writes only inside `path`, whatever the sender says. */
+  /** Writes only inside `path`, regardless of what the sender requests. */
   receive(path: string, line: Line, signal: AbortSignal): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** Receives volumes into the sets that the server has named. The sender only chooses among them. */
+/** Receives volumes into the copies specified by the server. The sender can only choose among those. */
 import type { ReceiveAsk } from '../../api/volumes/copy-asks.ts';
 import type { CopyMessageOf } from '../../base/copy-wire.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -79,16 +79,16 @@ async function obey(
   for (const { prover } of targets) await prover.remember();
 }
 
-/** So the comparison reads only what the last pass brings. */
+/** Hashes files early, so that verification only has to read the changes from the last pass. */
 async function readAhead({ copier, clock }: Copying, target: Target, signal: AbortSignal): Promise<void> {
-  // What has just arrived settles in a moment.
+  // Wait for the ctimes of newly received files to settle.
   await clock.sleep(2 * tickMs, signal);
   const settledAt = clock.now() - tickMs;
   target.listed = await copier.list(target.path, { before: target.listed }, signal);
   await target.prover.read(target.listed.listing, { settledAt, isLive: true }, signal);
 }
 
-/** Throws unless the set equals the original. One that differs stays incomplete, so the next try compares all of it. */
+/** Throws if the copy differs from the original. It then stays incomplete, so the next attempt compares all files. */
 async function compare(
   { copier, clock, signal }: Copying,
   { name, path, prover, listed: before }: Target,
@@ -110,7 +110,7 @@ async function compare(
   );
 }
 
-/** Throws when this disk has seen a later epoch of a volume than the copy has. */
+/** Throws if this disk has seen a later epoch of a volume than the one being sent. */
 async function refuseOldEpochs({ volumes }: Copying, sets: readonly Wanted[]): Promise<void> {
   for (const label of await volumes.folders.list()) {
     const known = Math.max(label.epoch, label.replacedIn ?? 0);
@@ -123,7 +123,7 @@ async function refuseOldEpochs({ volumes }: Copying, sets: readonly Wanted[]): P
   }
 }
 
-/** Begins each new set from a spare, from a copy of an older set, or empty. Throws when the disk lacks the room. */
+/** Initializes each new copy from a spare, from an older copy, or empty. Throws if there is not enough disk space. */
 async function prepare(copying: Copying, sets: readonly Wanted[]): Promise<CopyMessageOf<'ready'>['sets']> {
   const plans: Plan[] = [];
   for (const set of sets) plans.push({ set, spare: await findOrigin(copying, set, set.spares) });
@@ -138,12 +138,12 @@ async function prepare(copying: Copying, sets: readonly Wanted[]): Promise<CopyM
   return ready;
 }
 
-/** A set on this disk from which a copy can begin. */
+/** A local copy that can seed a transfer. */
 interface Origin {
   readonly id: string;
   readonly bytes: number;
   readonly hasLinks: boolean;
-  /** Nothing has changed it since it was compared with its original. */
+  /** Whether it is unchanged since it was verified against its original. */
   readonly isAsProved: boolean;
 }
 
@@ -152,7 +152,7 @@ interface Plan {
   readonly spare: Origin | undefined;
 }
 
-/** Finds the first of these sets that is on the disk and belongs to the volume. */
+/** Finds the first of these copies that is on disk and belongs to the volume. */
 async function findOrigin(
   { volumes: { folders }, copier, signal }: Copying,
   { volumeId }: Wanted,
@@ -173,7 +173,7 @@ async function requireRoom({ volumes }: Copying, plans: readonly Plan[]): Promis
   await requireFreeSpace(volumes.folders, needed);
 }
 
-/** Begins one set, and returns what it was made from. A spare is used up, while an older set is copied and stays. */
+/** Initializes one copy and returns its origin. A spare is consumed, while an older copy is duplicated and kept. */
 async function beginSet(copying: Copying, { set, spare }: Plan): Promise<Origin | undefined> {
   const { volumes, signal } = copying;
   const { folders } = volumes;

@@ -1,4 +1,7 @@
-/** Sends volumes from their home: passes while their containers run, and a last one while those are paused or stopped. */
+/**
+ * Sends volumes from their home cell: live passes while the containers run, then a final pass while they are paused or
+ * stopped.
+ */
 
 import type { SendAsk } from '../../api/volumes/copy-asks.ts';
 import type { CopyMessageOf, CopyWire } from '../../base/copy-wire.ts';
@@ -18,7 +21,7 @@ export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> 
   readonly images: Pick<CellContext['images'], 'ensure'>;
   readonly copier: Copier;
   readonly imageFiles?: Pick<ImageFiles, 'hasMarks'> | undefined;
-  /** Absent: all bytes go through the server. */
+  /** If unset, all data is relayed through the server. */
   readonly direct?: DirectLines | undefined;
   readonly wire: CopyWire;
   readonly signal: AbortSignal;
@@ -37,9 +40,9 @@ export function sendVolumes(copying: Copying, ask: SendAsk): Promise<void> {
 class Sender {
   readonly #copying: Copying;
   readonly #ask: SendAsk;
-  /** In the order of the lists in the messages. */
+  /** In the same order as the lists in the protocol messages. */
   readonly #sources: CopySource[] = [];
-  /** The pause only clones the changed files, and they are sent after it. */
+  /** Whether changed files are only cloned during the pause, and sent afterwards. */
   #byClones = false;
   #direct: SendingLine | undefined;
   #passes: LivePass[] = [];
@@ -57,7 +60,7 @@ class Sender {
     await this.#runPasses().finally(() => this.#direct?.close());
   }
 
-  /** Tells the sizes, and learns what the receiver has. Returns where that listens. */
+  /** Sends the volume sizes and learns what the receiver already has. Returns the receiver's direct address. */
   async #offer(): Promise<CopyMessageOf<'targets'>['direct']> {
     const { volumes, copier, clock, wire, signal } = this.#copying;
     await copier.check(signal);
@@ -84,7 +87,7 @@ class Sender {
     return direct;
   }
 
-  /** Runs live passes while the receiver asks for them, and then the last one. */
+  /** Runs live passes for as long as the receiver requests them, then the final pass. */
   async #runPasses(): Promise<void> {
     const { wire } = this.#copying;
     let order = await wire.receive('live', 'last');
@@ -129,13 +132,13 @@ class Sender {
     );
   }
 
-  /** Waits for the disk of the receiver, so that the last pass need not. */
+  /** Waits for the receiver to flush to disk, to keep the final pass short. */
   async #flushReceiver(): Promise<void> {
     await this.#copying.wire.send({ kind: 'flush' });
     await this.#copying.wire.receive('flushed');
   }
 
-  /** Sends the rest of a move. This data is then the source of no other copy, so its provers remember nothing. */
+  /** Runs the final pass of a move. This data will not be sent again, so its digests are not saved. */
   #lastWhileStopped(): Promise<CopyMessageOf<'sent'>> {
     const { volumes, clock, signal } = this.#copying;
     const work = async () => {
@@ -147,7 +150,7 @@ class Sender {
     return inAll(this.#volumeIds, (id, inner) => volumes.whileStopped(id, signal, inner), work);
   }
 
-  /** Sends the rest of a standby copy, or answers `late` if the pause is too short for that. */
+  /** Runs the final pass of a standby copy, or returns `late` if it does not fit within the pause limit. */
   async #lastInPause(limitMs: number): Promise<CopyMessageOf<'sent' | 'late'>> {
     const expectedMs = this.#byClones ? undefined : await this.#passUntilItFits(limitMs);
     if (expectedMs !== undefined) return { kind: 'late', pausedMs: 0, expectedMs };
@@ -166,7 +169,10 @@ class Sender {
     return sent;
   }
 
-  /** Returns how long the pause would take, if no pass comes near the limit. A pause of nobody has no limit. */
+  /**
+   * Returns the expected pause duration if no pass gets close to the limit. The limit does not apply if no container is
+   * running.
+   */
   async #passUntilItFits(limitMs: number): Promise<number | undefined> {
     const { volumes, signal } = this.#copying;
     if (afterPasses(this.#passes, limitMs) === 'pause' || !(await volumes.isInUse(this.#volumeIds, signal)))
@@ -185,8 +191,8 @@ class Sender {
   }
 
   /**
-   * Clones the changed files in the pause, and sends the clones after it. Their sets stay incomplete, so the cell removes
-   * those that a crash leaves behind.
+   * Clones the changed files during the pause and sends them afterwards. The clones stay marked incomplete, so the cell
+   * cleans them up after a crash.
    */
   async #cloneAndSendRest(limitMs: number): Promise<Moment> {
     const { volumes, rng, signal } = this.#copying;
@@ -199,7 +205,7 @@ class Sender {
         if (label !== undefined) await folders.begin({ ...label, id });
       }
 
-      // A clone first writes the dirty pages of its file, and that should not happen in the pause.
+      // Cloning a file first flushes its dirty pages, so do that before the pause.
       await this.#flush();
       const moment = await this.#whilePaused(limitMs, async (pids, inTime) => {
         await this.#each((source) => source.findChanges({ pids }, inTime));
@@ -226,8 +232,8 @@ class Sender {
   }
 
   /**
-   * Refuses a volume that a `VOLUME` of its image has joined, because an older cell would start empty on it. A `VOLUME`
-   * may join as its container stops, so this check comes late.
+   * Rejects a volume that contains a nested image `VOLUME`, because an older cell would start without that data.
+   * Checked late, since the data may move in when the container stops.
    */
   async #refuseJoined(): Promise<void> {
     const marked = await this.#each(async ({ path }) => await this.#copying.imageFiles?.hasMarks(path));
@@ -238,7 +244,7 @@ class Sender {
     );
   }
 
-  /** Pauses all volumes at once, because a program may need them as they were at one moment. */
+  /** Pauses all volumes together, because an application may need them to be from the same point in time. */
   #whilePaused(
     limitMs: number,
     work: (pids: number[], signal: AbortSignal) => Promise<void>,
@@ -249,7 +255,7 @@ class Sender {
     );
   }
 
-  /** In one order for all, so that two copies never wait for each other. */
+  /** Sorted, so that two transfers cannot deadlock. */
   get #volumeIds(): string[] {
     return this.#ask.volumes.map(({ id }) => id).sort();
   }

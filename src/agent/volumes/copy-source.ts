@@ -1,4 +1,6 @@
-/** One volume of a copy, at its home. It knows what the receiver has, and so what each pass must send. */
+/**
+ * The sending side of one volume in a transfer. Tracks what the receiver has, to determine what each pass must send.
+ */
 import type { Clock } from '../../base/clock.ts';
 import type { Copier, Listed, ListOptions, Prover } from './copier.ts';
 import { type Changes, changesBetween, type Held, heldSince, withoutChanges } from './core/changes.ts';
@@ -12,11 +14,11 @@ export interface SourceOptions {
   readonly path: string;
   readonly prover: Prover;
   readonly listed: Listed;
-  /** The receiver has every change before this time. 0: nothing is known about its files. */
+  /** The receiver has every change made before this time. 0 if its contents are unknown. */
   readonly since: number;
-  /** Some file of the receiver has several names. */
+  /** Whether the receiver has hard-linked files. */
   readonly hasLinks: boolean;
-  /** Makes one run of the copying program from this directory. */
+  /** Runs the copy program once from this directory. */
   send(from: string, run: CopyRun, signal: AbortSignal): Promise<void>;
 }
 
@@ -24,11 +26,11 @@ export class CopySource {
   readonly path: string;
   readonly #options: SourceOptions;
   #listed: Listed;
-  /** Absent: no pass has ended yet. */
+  /** Undefined until the first pass completes. */
   #held: Held | undefined;
   #changes: Changes = { files: new Map(), busy: [], gone: [] };
   #hasLinks: boolean;
-  /** The live passes leave larger files to the pause. */
+  /** Live passes defer files above this size until the pause. */
   #maxBytes: number | undefined;
 
   constructor(options: SourceOptions) {
@@ -38,12 +40,12 @@ export class CopySource {
     this.#hasLinks = options.hasLinks;
   }
 
-  /** The receiver has every change before this time, except in the files that were left to the pause. */
+  /** The receiver has every change made before this time, except in files deferred until the pause. */
   get since(): number {
     return this.#held?.since ?? this.#options.since;
   }
 
-  /** The other steps work on what this finds. */
+  /** Finds the changes that the other steps operate on. */
   async findChanges(options: Omit<ListOptions, 'before'>, signal: AbortSignal): Promise<void> {
     const { copier, prover } = this.#options;
     this.#listed = await copier.list(this.path, { ...options, before: this.#listed }, signal);
@@ -53,7 +55,10 @@ export class CopySource {
     this.#hasLinks ||= totalsOf(listing).hasLinks;
   }
 
-  /** The pause clones them in a moment. They are then read and sent once, however often they change before. */
+  /**
+   * Defers large files until the pause, which clones them quickly. They are then read and sent only once, however often
+   * they change.
+   */
   async leaveLargeFiles(signal: AbortSignal): Promise<void> {
     const sizes: number[] = [];
     for await (const directory of eachDirectory(this.#changes.files, this.#options.clock, signal))
@@ -68,20 +73,20 @@ export class CopySource {
     await this.#send(this.path, runs, { isLive, maxBytes: isLive ? this.#maxBytes : undefined }, signal);
   }
 
-  /** Reads the files that no longer change, so that the pause need not. */
+  /** Hashes files that have stopped changing, to keep the pause short. */
   readAhead(settledAt: number, signal: AbortSignal): Promise<void> {
     const options = { settledAt, isLive: true, maxBytes: this.#maxBytes };
     return this.#options.prover.read(this.#listed.listing, options, signal);
   }
 
-  /** The changes are on the disk of the receiver. */
+  /** Call once the receiver has flushed the changes to disk. */
   endPass(since: number): void {
     const [{ listing }, maxBytes] = [this.#listed, this.#maxBytes];
     const copied = maxBytes ? withoutChanges(listing, this.#changes, ({ size }) => size > maxBytes) : listing;
     this.#held = { listing: copied, since };
   }
 
-  /** Nothing may write meanwhile. */
+  /** The volume must not be written to during this call. */
   cloneChanges(to: string, signal: AbortSignal): Promise<void> {
     return this.#options.copier.clone(this.path, to, this.#changes, this.#listed.listing, signal);
   }
@@ -92,13 +97,13 @@ export class CopySource {
     await this.#send(clones, runs, { isLive: false }, signal);
   }
 
-  /** @param clones absent: it reads the volume itself, to which nothing may write meanwhile */
+  /** @param clones if omitted, reads the volume itself, which must not be written to during the call */
   readChanges(signal: AbortSignal, clones?: string): Promise<void> {
     const options = { settledAt: this.since, isLive: false, mapped: this.#listed.mapped };
     return this.#options.prover.read(this.#changes.files, { ...options, ...(clones && { clones }) }, signal);
   }
 
-  /** Of the moment of the last listing. Programs may run again. */
+  /** Computes the proof as of the last listing. Safe to call after writes resume. */
   async prove(signal: AbortSignal) {
     const { listing } = this.#listed;
     const { text, fingerprint } = await this.#options.prover.prove(listing, this.since, signal);

@@ -1,4 +1,7 @@
-/** Lets the bytes of a copy go straight from cell to cell. The orders still come from the server, and end with its stream. */
+/**
+ * Transfers volume data directly between cells. The server still controls the transfer, which ends when its stream
+ * closes.
+ */
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { CopyWire } from '../../base/copy-wire.ts';
 import { errnoOf } from '../../base/core/errno.ts';
@@ -7,25 +10,25 @@ import type { Log } from '../../base/log.ts';
 import type { DirectListener, DirectSockets, DirectTarget, Socket } from '../../base/socket.ts';
 import type { Line } from './copier.ts';
 
-/** A firewall may drop the connection in silence. */
+/** A firewall may silently drop the connection. */
 export const dialDeadlineMs = 3_000;
 const progressEveryMs = 1_000;
-/** Copies go through the server for so long after a direct connection has broken. */
+/** How long transfers are relayed through the server after a direct connection fails. */
 export const avoidMs = 3_600_000;
 /**
- * The line also breaks when the other cell fails. The server then knows the cause and ends the copy, so each end waits
- * for that first. The receiver waits longer, because the sender must note a broken path.
+ * The connection also drops when the other cell fails. The server then knows the cause and cancels the transfer, so
+ * both ends wait for that first. The receiver waits longer, so the sender can record a broken route.
  */
 const [senderWaitMs, receiverWaitMs] = [10_000, 30_000];
 
 export interface SendingLine {
-  /** For one run. Undefined: the socket has ended since the last one. */
+  /** Returns the connection for one run, or undefined if the socket has closed since the last run. */
   line(): Line | undefined;
   close(): void;
 }
 
 export interface ReceivingLine extends Pick<DirectListener, 'port' | 'key' | 'close'> {
-  /** Stops listening. Undefined: the sender has not come. */
+  /** Stops listening. Returns undefined if the sender has not connected. */
   line(): Line | undefined;
 }
 
@@ -33,7 +36,7 @@ export class DirectLines {
   readonly #sockets: DirectSockets;
   readonly #clock: Clock;
   readonly #log: Log;
-  /** When the path to each address last broke a copy. */
+  /** When a direct transfer to each address last failed. */
   readonly #brokeAt = new Map<string, number>();
 
   constructor(sockets: DirectSockets, { clock, log }: { readonly clock: Clock; readonly log: Log }) {
@@ -42,7 +45,7 @@ export class DirectLines {
     this.#log = log;
   }
 
-  /** Undefined: this host cannot listen there, such as behind NAT. */
+  /** Returns undefined if this host cannot listen on the address, for example behind NAT. */
   async listen(address: string, signal: AbortSignal): Promise<ReceivingLine | undefined> {
     const listener = await this.#sockets
       .listen(address)
@@ -58,8 +61,8 @@ export class DirectLines {
   }
 
   /**
-   * Undefined: the bytes must go through the server.
-   * @param server learns how many bytes have gone
+   * Returns undefined if the data must be relayed through the server.
+   * @param server receives reports of the bytes sent
    */
   async dial(target: DirectTarget, server: CopyWire, signal: AbortSignal): Promise<SendingLine | undefined> {
     const { address } = target;
@@ -115,7 +118,7 @@ export class DirectLines {
   }
 
   #note(address: string, error: unknown): undefined {
-    // The message of a socket's error speaks of a server, so this takes its cause.
+    // Use the cause, because the socket error's own message refers to a server.
     const cause = (error instanceof SkepError && error.cause) || error;
     const reason =
       errnoOf(cause) === 'ECONNREFUSED' ? 'the other host refused the connection' : messageOf(cause);

@@ -1,6 +1,6 @@
 /**
- * The interface to the directories with the data of volumes. Each set of data has a directory of its own, with a label beside
- * the data. A call throws `InsufficientResources` when the disk is full, and `Unavailable` for other faults of the disk.
+ * The interface to volume storage on disk. Each copy has its own directory, with a label next to the data. Calls throw
+ * `InsufficientResources` when the disk is full, and `Unavailable` for other disk errors.
  */
 import type { Listing } from './core/listing.ts';
 import type { SetLabel, SetNames } from './core/set-label.ts';
@@ -14,61 +14,66 @@ export interface VolumeDisk {
   readonly freeBytes: number;
   readonly totalBytes: number;
   readonly freeInodes: number;
-  /** Its file system makes copies that share their blocks, as XFS and btrfs do. */
+  /** Whether the file system supports reflinks, as XFS and btrfs do. */
   readonly canSnapshot: boolean;
 }
 
-/** A copy on the same disk, of data that programs write to. They must rest only for its last pass. */
+/** Copies live data within one disk. Writes only need to pause for the final pass. */
 export interface LocalCopy {
-  /** Copies while they run, until little is left. */
+  /** Runs live passes until little is left to copy. */
   catchUp(signal: AbortSignal): Promise<void>;
   /**
-   * Copies the rest, and returns what the original holds. Nothing may write meanwhile.
-   * @param pids a process of each container that uses the data
+   * Copies the remaining changes and returns the source's listing. Writes must be paused.
+   * @param pids one PID for each container that uses the data
    */
   finish(pids: readonly number[], signal: AbortSignal): Promise<Listing>;
 }
 
 export interface VolumeDirectories {
-  /** The directory that holds all sets. */
+  /** The directory that holds all copies. */
   readonly root: string;
-  /** The directory with the data of a set. It need not exist. That of an adopted set is known once its label was read. */
+  /**
+   * Returns a copy's data directory, which may not exist. For an adopted volume, the label must have been read first.
+   */
   pathOf(id: string): string;
   /** Directories without a readable label are left out. */
   list(): Promise<SetLabel[]>;
-  /** Undefined when the label or the directory of the data is missing. */
+  /** Returns undefined if the label or the data directory is missing. */
   read(id: string): Promise<SetLabel | undefined>;
   /**
-   * Makes an incomplete set with an empty directory. A set that exists becomes incomplete and keeps its files, so that a
-   * copy can continue. Throws `InvalidStateTransition` for a set that has counted, or that belongs to another volume.
+   * Creates an empty, incomplete copy. An existing copy is marked incomplete and keeps its files, so a transfer can
+   * resume. Throws `InvalidStateTransition` if it has ever been active or belongs to another volume.
    */
   begin(names: SetNames): Promise<void>;
-  /** Makes a complete set of a Docker volume. Its files stay where they are, also when the set is removed. */
+  /** Registers a Docker volume as a complete copy. Its files stay in place, even when the copy is removed. */
   adopt(names: SetNames, volume: { readonly name: string; readonly path: string }): Promise<void>;
-  /** Gives a set another id, and makes it incomplete. It refuses what `begin` refuses. */
+  /** Changes a copy's ID and marks it incomplete. Has the same restrictions as `begin`. */
   rename(id: string, newId: string): Promise<void>;
-  /** Writes all data of the set to the disk, and then marks it as complete. Refuses data that is a link. */
+  /** Flushes the copy to disk, then marks it complete. Rejects a data directory that is a symlink. */
   complete(id: string, call: Call): Promise<void>;
   /** Changes the label durably. */
   stamp(id: string, change: Stamp): Promise<void>;
   /**
-   * Copies all files into a set that was just begun, with owners, modes, ACLs and extended attributes. `isSnapshot`: the
-   * copy shares its blocks with the original. That fails on a disk that cannot do it.
+   * Copies all files into a newly created copy, preserving owners, modes, ACLs and extended attributes. `isSnapshot`
+   * uses reflinks, and fails if the disk does not support them.
    */
   copy(from: string, to: string, call: Call & { readonly isSnapshot: boolean }): Promise<void>;
   /** Like `copy`, in passes. */
   copyInPasses(from: string, to: string, isSnapshot: boolean): Promise<LocalCopy>;
-  /** Empties a directory below the data durably. Returns where its files are now: beside the data, until the next call. */
+  /**
+   * Durably empties a directory in the copy. Returns the files' new location next to the data, where they stay until
+   * the next call.
+   */
   moveAside(id: string, below: string, call: Call): Promise<string>;
-  /** Does nothing when the set does not exist. */
+  /** Does nothing if the copy does not exist. */
   remove(id: string, call: Call): Promise<void>;
   /** Lists the metadata of all its files. `isLive` allows files to vanish during the scan. */
   scan(id: string, call: Call & { readonly isLive?: boolean }): Promise<Listing>;
-  /** The bytes that its files take. This walks through all of them. */
+  /** Returns the copy's disk usage in bytes. Scans every file. */
   size(id: string, call: Call): Promise<number>;
   sizeAt(path: string, call: Call): Promise<number>;
   disk(): Promise<VolumeDisk>;
-  /** Notes that the cell pauses a container, so that the next agent continues it if this one dies. */
+  /** Records that the cell is pausing a container, so the next agent can unpause it after a crash. */
   notePause(containerId: string, isPaused: boolean): Promise<void>;
   notedPauses(): Promise<string[]>;
 }

@@ -1,4 +1,4 @@
-/** Walks through a listing, and lets the agent do its other work in between. */
+/** Iterates over a listing, periodically yielding to the event loop. */
 import type { Clock } from '../../base/clock.ts';
 import { type Content, ContentTally } from './core/copy-content.ts';
 import { type Directory, filesOf, type Listing } from './core/listing.ts';

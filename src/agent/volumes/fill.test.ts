@@ -1,8 +1,8 @@
-/** The first fill of a volume ends early, as at a power cut. */
+/** Tests an interruption, such as a power failure, while a volume is first populated from an image. */
 import { expect, test } from 'vitest';
 import { volumeWorld } from '../../../test/kit/volumes/volume-world.ts';
 
-/** The first fill leaves an empty file and never ends. */
+/** The first fill writes an empty file and then hangs. */
 async function cutInFill() {
   const world = await volumeWorld();
   const files = () => world.folders.sets.get('s1')?.files ?? new Map<string, string>();
@@ -19,7 +19,7 @@ async function cutInFill() {
   return { world, files };
 }
 
-test('the next agent fills the volume again, and never a third time', async () => {
+test('a restarted agent repopulates the volume only once', async () => {
   const { world, files } = await cutInFill();
   await world.restartAgent();
   await world.until(() => world.actual()?.state === 'RUNNING');
@@ -30,7 +30,7 @@ test('the next agent fills the volume again, and never a third time', async () =
   expect([...files()]).toEqual([['app.conf', 'changed']]);
 });
 
-test('the files go also when nothing starts on the volume', async () => {
+test('clears the partial files even if no container starts on the volume', async () => {
   const { world, files } = await cutInFill();
   await world.putVolume({ hold: { text: 'it moves', since: 0 } });
   await world.restartAgent();

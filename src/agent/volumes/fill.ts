@@ -1,7 +1,7 @@
 /**
- * Gives an empty directory of a volume the files of an image. Nothing fills a directory twice, so what a power cut or a
- * full disk leaves of a fill would count as data. The label of the set therefore notes a fill until it is on the disk.
- * The caller holds the turn of the volume.
+ * Populates an empty volume directory from an image. This happens only once, so partial files left by a power failure
+ * or a full disk would be mistaken for data. The label therefore marks the fill as in progress until it is on disk. The
+ * caller holds the volume lock.
  */
 import type { CellParts } from '../cell-parts.ts';
 import type { ContainerMount, MountedSet } from '../core/container.ts';
@@ -10,7 +10,7 @@ import { onDisk } from './open.ts';
 interface Filling {
   readonly image: string;
   readonly set: Pick<MountedSet, 'volumeId' | 'setId'>;
-  /** The directory of the set, without links. */
+  /** The copy's directory, with symlinks resolved. */
   readonly root: string;
   readonly signal: AbortSignal;
 }
@@ -23,7 +23,7 @@ export async function fill(
 ): Promise<ContainerMount> {
   if (mount.kind !== 'folder' || runtime.volumes === undefined) return mount;
   const note = (filling?: string) => onDisk(() => volumes.folders.stamp(set.setId, { filling }));
-  // What another container writes meanwhile is data, and must not go with the fill.
+  // Concurrent writes by another container are real data, so undoing the fill must not remove them.
   const isAlone =
     (await onDisk(() => volumes.folders.read(set.setId)))?.docker === undefined &&
     (await volumes.mounting(set.volumeId, signal)).length === 0;
@@ -33,7 +33,7 @@ export async function fill(
   return { ...mount, isFilled: false };
 }
 
-/** Empties the directory of a fill that has not ended. No container has run on the set since it began. */
+/** Empties a directory after an interrupted fill. No container has used the copy since the fill started. */
 export async function undoFill(
   { volumes: { folders }, log, signal }: CellParts,
   setId: string,

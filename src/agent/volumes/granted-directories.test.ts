@@ -1,4 +1,4 @@
-/** A link does not widen the directories that an application is granted. */
+/** Tests that symlinks cannot extend an application's directory grants. */
 import { expect, test } from 'vitest';
 import { buildDb, volumeWorld } from '../../../test/kit/volumes/volume-world.ts';
 import { grantsSchema } from '../../model/grants.ts';
@@ -17,7 +17,7 @@ const links = {
   '/srv/admin': '/srv/blog',
 };
 
-/** What the container has mounted, or why it has not started. */
+/** Returns the mounted path, or the reason the container did not start. */
 async function outcomeOf(mount: Mount, device?: string) {
   const world = await volumeWorld({ writable: ['/srv'] });
   for (const [from, to] of Object.entries(links)) world.links.set(from, to);
@@ -50,7 +50,7 @@ test.each([
   expect(await outcomeOf({ kind: 'host', source, path: '/in', readOnly })).toEqual(expected);
 });
 
-test('a volume that binds a directory keeps to the grants, and its subpath keeps to the volume', async () => {
+test('confines a bind volume to the grants, and its subpath to the volume', async () => {
   const mount = { kind: 'volume', volume: 'data', path: '/in' } as const;
   expect(await outcomeOf(mount, '/srv/shop/blog')).toEqual(lacks('/srv/blog'));
   expect(await outcomeOf({ ...mount, subpath: 'conf', readOnly: true }, '/srv/shop')).toContain(

@@ -1,4 +1,4 @@
-/** Servers compare a mount with the grants of its application as text. The cell compares both without links. */
+/** Servers check mounts against an application's grants as plain text. The cell checks again with symlinks resolved. */
 import { dirname } from 'node:path';
 import type { DirectoryGrants } from '../../api/volumes/volume-protocol.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -6,7 +6,7 @@ import { shellWord } from '../../base/core/text.ts';
 import { coversPath, grantedPath, type HostPath, isWithin, timeFiles } from '../../model/host-mounts.ts';
 import type { HostPaths } from './host-paths.ts';
 
-/** Throws when the mount names a granted directory, and its real path is in none. */
+/** Throws if the mount is inside a granted directory but resolves outside all of them. */
 export async function requireGranted(
   paths: HostPaths,
   grants: DirectoryGrants | undefined,
@@ -17,7 +17,7 @@ export async function requireGranted(
   if (grants === undefined || real === source || (readOnly && timeFiles.includes(source))) return;
   const [granted, revoked] = [grants.granted.map(grantedPath), grants.revoked.map(grantedPath)];
   const bounds = [...granted, ...revoked.filter((grant) => coversPath(grant, mount))];
-  // Only an operator can have named another path.
+  // Only an operator could have specified a path outside the grants.
   if (!bounds.some((grant) => coversPath(grant, mount))) return;
 
   const writable = await Promise.all(
@@ -35,7 +35,7 @@ export async function requireGranted(
   );
 }
 
-/** A grant that cannot be resolved on this host must not stop the mounts of another. */
+/** A grant that cannot be resolved on this host must not block mounts under other grants. */
 const realPath = (paths: HostPaths, path: string): Promise<string> =>
   paths.resolve(path).then(
     (found) => found.path,

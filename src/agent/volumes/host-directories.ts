@@ -21,7 +21,7 @@ export async function usedPaths(host: HostPaths | undefined, paths: readonly str
 
 type Host = Pick<CellParts, 'hostPaths' | 'foreign' | 'volumes' | 'clock'>;
 
-/** The running containers that can write to the directory. Monitoring tools mount `/`, so that does not count. */
+/** Lists the running containers that can write to the directory. Ignores mounts of `/`, which monitoring tools use. */
 async function writersOf(
   host: HostPaths,
   foreign: Foreign | undefined,

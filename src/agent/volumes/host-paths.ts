@@ -1,21 +1,21 @@
-/** The interface to the paths of a host that containers mount. */
+/** The interface to the host paths that containers mount. */
 
 import type { Clock } from '../../base/clock.ts';
 import type { HostMounts } from '../../model/host-mounts.ts';
 import type { Owner } from '../core/isolation.ts';
 
 export interface ResolvedPath {
-  /** Without links. Of a path that is missing, the part that exists is resolved. */
+  /** The path with symlinks resolved. For a missing path, only the existing part is resolved. */
   readonly path: string;
-  /** Tells one file from every other. Undefined: it is missing. */
+  /** Uniquely identifies the file. Undefined if it does not exist. */
   readonly inode: string | undefined;
 }
 
 export interface HostPaths {
-  /** What the settings allow, each path as it is written and without links. */
+  /** Returns the paths that the settings allow, both as written and with symlinks resolved. */
   allowed(): Promise<HostMounts>;
   resolve(path: string): Promise<ResolvedPath>;
-  /** Makes the directory and those above it. */
+  /** Creates the directory and its parents. */
   makeFolder(path: string, owner?: Owner): Promise<void>;
   ownerOf(path: string): Promise<Owner>;
   give(path: string, owner: Owner): Promise<void>;

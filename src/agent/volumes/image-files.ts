@@ -1,11 +1,11 @@
-/** The interface to the files behind the `VOLUME`s of images: the cell's notes on them, and their way into a volume. */
+/** The interface to image `VOLUME` data on disk: stores the cell's records of it, and copies it into volumes. */
 import type { NotedVolume } from './core/image-volumes.ts';
 
-/** A directory that has joined a volume. The mark lies in the volume, so it follows every move, backup and copy. */
+/** Marks a directory that was moved into a volume. Stored in the volume, so every move, backup and copy includes it. */
 export interface JoinMark {
-  /** The instance or task whose directory it is, such as `db/0`. */
+  /** The instance or task that owns the directory, such as `db/0`. */
   readonly owner: string;
-  /** The volume of the engine that its files came from. */
+  /** The Docker volume that the files came from. */
   readonly from?: string | undefined;
 }
 
@@ -13,17 +13,17 @@ export interface ImageFiles {
   readNotes(): NotedVolume[];
   writeNotes(notes: readonly NotedVolume[]): Promise<void>;
   /**
-   * @param root what a container mounts of a volume
-   * @param below the path from there
+   * @param root the volume directory that a container mounts
+   * @param below a path relative to `root`
    */
   markOf(root: string, below: string): Promise<JoinMark | undefined>;
   hasMarks(root: string): Promise<boolean>;
-  /** Of the directories that have joined `root` or are in `joined`: those of which `other` has neither a mark nor a file. */
+  /** Returns the directories marked in `root` or listed in `joined` for which `other` has neither a mark nor files. */
   lackedBy(other: string, root: string | undefined, joined: readonly string[]): Promise<string[]>;
   mark(root: string, below: string, mark: JoinMark): Promise<void>;
   /**
-   * Copies a directory to `below`, compares it and syncs it. Nothing may run on either. Resolves with the new name of
-   * what lay there before, if anything did.
+   * Copies a directory to `below`, then verifies and syncs it. Neither may be in use. Returns where any previous
+   * contents were moved.
    */
   copyIn(source: string, root: string, below: string, signal: AbortSignal): Promise<string | undefined>;
 }

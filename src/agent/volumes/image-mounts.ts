@@ -1,4 +1,4 @@
-/** Decides what a new container gets at the `VOLUME`s of its image. Where it gets nothing, the engine makes a volume. */
+/** Chooses what a new container mounts at each image `VOLUME`. The engine creates anonymous volumes for the rest. */
 
 import type { DiskWriter, VolumeOpener } from '../../api/volumes/volume-protocol.ts';
 import { definitionOf } from '../../model/desired-lrp.ts';
@@ -23,17 +23,17 @@ export type MountingCell = CellParts & {
 
 export interface Starting {
   readonly user: VolumeOpener;
-  /** Or the attempt of a task. */
+  /** For a task, the attempt ID. */
   readonly instanceGuid: string;
   readonly sidecar?: string | undefined;
-  /** Without its other containers. */
+  /** The definition of this container only. */
   readonly work: Mounting & Mounted;
   readonly image: string;
   /** What an instance runs. Absent for a task. */
   readonly writer?: Omit<DiskWriter, 'restoredAt'>;
-  /** The cell replaces a container that crashed, because no server does. */
+  /** Whether the cell is restarting a crashed container itself, because no server has. */
   readonly isRestart?: boolean;
-  /** After this time the last reason to wait is thrown. Absent: it waits for as long as it is wanted. */
+  /** How long to wait before throwing the latest wait reason. By default, waits until cancelled. */
   readonly patienceMs?: number;
   readonly signal: AbortSignal;
   onWait(reason: string): void;
@@ -44,17 +44,20 @@ export interface ImageMounting {
   readonly assigned: Assigned;
   readonly files: ImageFiles;
   readonly starting: Starting;
-  /** The mounts so far. It gets the new ones. */
+  /** The mounts prepared so far. New mounts are appended. */
   readonly prepared: { readonly mounts: ContainerMount[]; readonly joined: string[] };
-  /** The volumes on the disk of this cell. The caller holds their turns. */
+  /** The volumes stored on this cell. The caller holds their locks. */
   readonly homed: readonly (VolumeUse & Pick<MountedSet, 'volumeId' | 'setId'>)[];
-  /** Makes a directory below a mount, and gives its path without links. */
+  /** Creates a directory inside a mount and returns its real path. */
   folderIn(root: string, below: string): Promise<{ readonly source: string; readonly isEmpty: boolean }>;
-  /** Gives the mount the files of the image if it asks for them, and returns it for the container. */
+  /** Populates the mount from the image if requested, and returns the mount for the container. */
   filled(mount: ContainerMount, set: Pick<MountedSet, 'volumeId' | 'setId'>): Promise<ContainerMount>;
 }
 
-/** Mounts at each `VOLUME` a directory of the volume above it, or else what the last container of the instance left. */
+/**
+ * Backs each `VOLUME` with a directory in the enclosing volume, or else with data from the instance's previous
+ * container.
+ */
 export async function addImageMounts(mounting: ImageMounting): Promise<void> {
   const { cell, starting, prepared, homed } = mounting;
   const { work, image, signal } = starting;
@@ -70,7 +73,7 @@ export async function addImageMounts(mounting: ImageMounting): Promise<void> {
   }
 }
 
-/** Finds the data that the last container of the instance left, by its directory in the container. */
+/** Finds the data left by the instance's previous container, keyed by container path. */
 async function leftFor({
   cell,
   assigned,
@@ -93,7 +96,7 @@ async function leftFor({
   return new Map(left.map((note) => [note.target, note]));
 }
 
-/** Mounts the directory from the volume above it. False: it stays out of that volume. */
+/** Mounts the directory from the enclosing volume. Returns false if it stays outside that volume. */
 async function joinVolume(mounting: ImageMounting, target: string, left: NotedVolume | undefined) {
   const { cell, assigned, files, starting, prepared, homed } = mounting;
   const use = homed.find(({ mount }) => mount === volumeAbove(starting.work, target));
@@ -101,13 +104,13 @@ async function joinVolume(mounting: ImageMounting, target: string, left: NotedVo
   if (use === undefined || above?.kind !== 'folder') return false;
   const below = target.slice(above.target.length + 1);
 
-  // What has joined stays with its instance when others come to share the volume. A task sees it too.
+  // Data moved into the volume stays with its instance if others later share the volume. Tasks can see it too.
   const user = { index: 0, ...starting.user, sidecar: starting.sidecar };
   const mark = await onDisk(() => files.markOf(above.source, below));
   const owner = ownerName(mounting);
   const hasJoined = mark !== undefined && (mark.owner === owner || user.kind === 'task');
   const isJoining = left?.joins !== undefined;
-  // A mirror has the database, but not the mark beside it.
+  // A mirror replicates the database, but not the mark next to it.
   const database = assigned.volumes.records.find(({ volumeId }) => volumeId === use.volumeId)?.mirror
     ?.database;
   const isMirrored =
@@ -132,7 +135,7 @@ async function joinVolume(mounting: ImageMounting, target: string, left: NotedVo
   return true;
 }
 
-/** The name by which a mark knows this container. The data of a rehearsal has the mark of the real instance. */
+/** The container's owner name in a mark. Rehearsal data carries the real instance's mark. */
 function ownerName({ assigned, starting: { user, sidecar, instanceGuid } }: ImageMounting): string {
   const guid = assigned.lrps.get(instanceGuid)?.desired.rehearsal?.of ?? user.guid;
   return userText({ index: 0, ...user, sidecar, guid });

@@ -1,6 +1,6 @@
 /**
- * Keeps the data in the `VOLUME`s of images. The cell removes every container through this class, so none takes its data
- * along: the next container of the instance gets it, or it joins a volume, or it stays for a stated time.
+ * Preserves data in image `VOLUME`s. The cell removes every container through this class, so the data survives: it
+ * passes to the instance's next container, moves into a volume, or is kept for the retention period.
  */
 
 import type { KeptAsk, KeptOnCell } from '../../api/volumes/kept-data.ts';
@@ -31,14 +31,14 @@ import type { HostPaths } from './host-paths.ts';
 interface Options extends Pick<CellOptions, 'imageFiles' | 'hostPaths' | 'clock' | 'rng' | 'log' | 'signal'> {
   cell(): CellParts;
   assigned(): Assigned;
-  /** The presence has changed. */
+  /** Called when the presence changes. */
   onChange(): void;
 }
 
 export class ImageVolumes {
   readonly #options: Options;
   readonly #notes: Map<string, NotedVolume>;
-  /** Volumes of the engine that are the data of a volume of Skep. */
+  /** Docker volumes that have been adopted as Skep volumes. */
   readonly #adopted = new Set<string>();
   readonly #loop: Loop | undefined;
   #isSaved = true;
@@ -65,7 +65,7 @@ export class ImageVolumes {
     return { keptData: { count: kept.length, newest: `${kept[0].of} in ${kept[0].path}`.slice(0, 512) } };
   }
 
-  /** Takes in what the engine has said about a container. */
+  /** Updates the records from a container's state as reported by the engine. */
   saw(container: Container | undefined): void {
     if (container?.imageVolumes === undefined || container.identity.isCopy) return;
     for (const note of notesOf(container, this.#notes, this.#options.clock.now())) {
@@ -75,13 +75,13 @@ export class ImageVolumes {
     }
   }
 
-  /** Lists all containers of the cell, and brings the notes up to date. Somebody may have removed one. */
+  /** Lists the cell's containers and refreshes the records, in case one was removed externally. */
   async look(signal: AbortSignal): Promise<readonly Container[]> {
     const cell = this.#options.cell();
     const before = new Map(this.#notes);
     const all = await cell.runtime.list({ ...cell.owner(), signal });
 
-    // The list is too old for a volume whose container has started or ended meanwhile.
+    // The list is stale for a volume whose container started or exited during the call.
     const userOf = (note: NotedVolume | undefined) => note && `${note.instanceGuid} ${note.leftAt}`;
     const isSteady = (name: string) => userOf(this.#notes.get(name)) === userOf(before.get(name));
     for (const container of all.filter((container) => namesOf(container).every(isSteady)))
@@ -96,19 +96,21 @@ export class ImageVolumes {
     return all;
   }
 
-  /** Notes which data may join a volume, after the assignments have changed. */
+  /** Records which data can move into a volume. Called when the assignments change. */
   heard(): void {
     for (const note of this.notes)
       if (note.joins === undefined) this.#put({ ...note, joins: this.#joinOf(note) });
     if ([...this.notes].some(({ fate }) => fate === 'taken')) this.#loop?.wake();
   }
 
-  /** For the record of an instance. Undefined: none of its images has a `VOLUME` without a mount. */
+  /**
+   * Lists the image directories for an instance's record. Undefined if none of its images has an unmounted `VOLUME`.
+   */
   foldersOf(instance: Parts & { readonly desired?: DesiredLrp | undefined }): ImageDirectories | undefined {
     const all = containersIn(instance).flatMap((container) =>
       this.#directoriesIn(container, instance.desired),
     );
-    // The record may lack room for all, so what is safe in a volume comes last.
+    // The list may be truncated, so directories that are safe in a volume come last.
     all.sort((a, b) => Number(a.place === 'volume') - Number(b.place === 'volume'));
     return all.length === 0 ? undefined : all.slice(0, imageDirectoriesMax);
   }
@@ -132,9 +134,8 @@ export class ImageVolumes {
   }
 
   /**
-   * Removes a container. What joins a volume is there before the servers hear that the instance has stopped.
-   *
-   * @param mayJoin false while the caller holds the turn of its volumes
+   * Removes a container. Data moves into its volume before the instance is reported as stopped.
+   * @param mayJoin false if the caller holds the container's volume locks
    */
   async removeContainer(id: string, mayJoin = true): Promise<void> {
     const { runtime, volumes, logs, signal, clock } = this.#options.cell();
@@ -157,7 +158,7 @@ export class ImageVolumes {
     }
   }
 
-  /** Brings in all that waits to join the volume. The caller holds its turn. */
+  /** Moves all pending data into the volume. The caller holds the volume lock. */
   async joinAll(volumeId: string): Promise<void> {
     for (const { name, joins, target, ...user } of this.notes) {
       if (joins?.volumeId !== volumeId) continue;
@@ -169,8 +170,8 @@ export class ImageVolumes {
   }
 
   /**
-   * Copies the data into its volume. False: it stays where it is, and a later end of its container tries again. The
-   * caller holds the turn.
+   * Copies the data into its volume. Returns false if it stays in place, to be retried when its container next exits.
+   * The caller holds the volume lock.
    */
   async tryJoin(name: string, joins: Join | undefined): Promise<boolean> {
     try {
@@ -181,17 +182,17 @@ export class ImageVolumes {
     }
   }
 
-  /** The instance or task whose directory has joined a set. */
+  /** Returns the instance or task whose directory was moved into a volume copy. */
   async ownerOf({ setId, subpath, below }: Omit<Join, 'volumeId'>): Promise<string | undefined> {
     const { imageFiles, hostPaths } = this.#options;
     if (!imageFiles || !hostPaths) return undefined;
     const { folders } = this.#options.cell().volumes;
-    // It throws when the disk is not mounted, where no mark would be found.
+    // Throws if the disk is not mounted, since the mark would appear to be missing.
     await folders.disk();
     return (await imageFiles.markOf(await rootOf(hostPaths, folders.pathOf(setId), subpath), below))?.owner;
   }
 
-  /** Lists the kept data, reserves one directory for a new volume, or deletes one. */
+  /** Lists retained data, reserves a directory for a new volume, or deletes one. */
   async answer(ask: KeptAsk, signal: AbortSignal): Promise<KeptOnCell[]> {
     const { runtime, config, clock } = this.#options.cell();
     const containers = await this.look(signal);
@@ -210,14 +211,14 @@ export class ImageVolumes {
         `the data was not found on host ${config.cellId}, or is in use again`,
       );
 
-    // From now on no container gets it.
+    // Prevent any container from inheriting the data.
     this.#put({ ...note, fate: 'taken', joins: undefined, leftAt: clock.now() });
     if (ask.action === 'take') await this.#save();
     else await this.#deleteNow(note, containers);
     return kept;
   }
 
-  /** Deletes kept data for an operator, and first each crashed container that still holds it. */
+  /** Deletes retained data at an operator's request, after removing any crashed containers that still reference it. */
   async #deleteNow(note: NotedVolume, containers: readonly Container[]): Promise<void> {
     for (const container of containers)
       if (container.state === 'exited' && namesOf(container).includes(note.name))
@@ -229,7 +230,7 @@ export class ImageVolumes {
     );
   }
 
-  /** Finds the place in the volume above where this data may go. Undefined: it stays out of every volume. */
+  /** Returns the data's destination in the enclosing volume, or undefined if it cannot move into one. */
   #joinOf(note: NotedVolume): Join | undefined {
     const assigned = this.#options.assigned();
     const { cellId } = this.#options.cell().config;
@@ -248,7 +249,10 @@ export class ImageVolumes {
     return { volumeId: record.volumeId, setId: record.data, subpath: use.mount.subpath, below };
   }
 
-  /** Copies the data into its set, unless a container mounts that volume. Returns whether the set holds it now. */
+  /**
+   * Moves the data into its volume, unless a container has the volume mounted. Returns whether the volume now holds the
+   * data.
+   */
   async #join(name: string, { volumeId, setId, subpath, below }: Join): Promise<boolean> {
     const { imageFiles, hostPaths, log } = this.#options;
     const { volumes, runtime, signal } = this.#options.cell();
@@ -257,7 +261,7 @@ export class ImageVolumes {
       return note?.fate === 'joined';
     if ((await volumes.mounting(volumeId, signal)).length > 0) return false;
 
-    // This throws when the disk is not mounted, where the set would seem to be gone.
+    // Throws if the disk is not mounted, since the copy would appear to be missing.
     await volumes.folders.disk();
     const hasSet = (await volumes.folders.read(setId)) !== undefined;
     if (!hasSet || !(await runtime.volumes?.has(name, { signal }))) {
@@ -266,7 +270,7 @@ export class ImageVolumes {
     }
 
     const root = await rootOf(hostPaths, volumes.folders.pathOf(setId), subpath);
-    // An agent that died before it changed its note must not copy again: the volume may have newer data by now.
+    // Do not copy again if the agent crashed before updating its record: the volume may have newer data by now.
     if ((await imageFiles.markOf(root, below))?.from !== name) {
       const aside = await volumes.using(setId, () => imageFiles.copyIn(note.source, root, below, signal));
       await imageFiles.mark(root, below, { owner: userText(note), from: name });
@@ -282,7 +286,7 @@ export class ImageVolumes {
     return true;
   }
 
-  /** Saves the notes, measures the data that containers have left, and deletes what is due. */
+  /** Saves the records, measures retained data, and deletes what is due. */
   async #pass(): Promise<void> {
     await this.#save();
     const left = () => [...this.notes].filter(({ leftAt }) => leftAt !== undefined);
@@ -298,7 +302,7 @@ export class ImageVolumes {
       if (this.#isUnchanged(note)) await this.#delete(note);
   }
 
-  /** Notes the size of left data. Only an empty directory gets 0, because that size lets the cell delete it. */
+  /** Records the size of retained data. Only an empty directory gets 0, because that makes it eligible for deletion. */
   async #measure(note: NotedVolume): Promise<void> {
     const { runtime, volumes, signal } = this.#options.cell();
     if (!(await runtime.volumes?.has(note.name, { signal }))) this.#forget(note.name);
@@ -313,14 +317,14 @@ export class ImageVolumes {
     if (this.#isUnchanged(note)) this.#put({ ...note, bytes });
   }
 
-  /** Whether this is still the note on its volume. A container may have taken the data meanwhile. */
+  /** Whether the record is still current. A container may have reused the data in the meantime. */
   #isUnchanged(note: NotedVolume): boolean {
     return this.#notes.get(note.name) === note;
   }
 
   /**
-   * Drops the notes on data that has become a volume of Skep. Throws while the disk of the volumes is away, because
-   * nobody knows then what is adopted.
+   * Drops the records of data adopted as a Skep volume. Throws if the volume disk is unavailable, because adoptions
+   * cannot be checked.
    */
   async #forgetAdopted(): Promise<void> {
     const { folders } = this.#options.cell().volumes;
@@ -329,7 +333,7 @@ export class ImageVolumes {
     for (const name of this.#adopted) this.#forget(name);
   }
 
-  /** Deletes the volume of the engine. False: a container still mounts it. */
+  /** Deletes the Docker volume. Returns false if a container still mounts it. */
   async #delete(note: NotedVolume): Promise<boolean> {
     const { runtime, signal, log } = this.#options.cell();
     if (!(await runtime.volumes?.remove(note.name, { signal }))) return false;
@@ -365,7 +369,7 @@ export class ImageVolumes {
     this.#options.onChange();
   }
 
-  /** Writes the notes to the disk. It never throws, because a full disk must not keep a container from going. */
+  /** Writes the records to disk. Never throws, because a full disk must not block container removal. */
   async #save(): Promise<void> {
     if (this.#isSaved) return;
     this.#isSaved = true;
@@ -378,7 +382,7 @@ export class ImageVolumes {
 
 const namesOf = ({ imageVolumes = [] }: Container): string[] => imageVolumes.map(({ name }) => name);
 
-/** What a container mounts of a set. */
+/** Resolves the directory of a volume copy that a container mounts. */
 async function rootOf(hostPaths: HostPaths, set: string, subpath = ''): Promise<string> {
   const { path: whole } = await hostPaths.resolve(set);
   const { path: root } = await hostPaths.resolve(`${whole}/${subpath}`);

@@ -1,6 +1,6 @@
 /**
- * Keeps the disk of a cell in line with the records of its volumes. It stamps sets, stops containers whose set is no
- * longer the active copy, deletes what an operator has removed, and reports what it finds.
+ * Reconciles a cell's disk with its volume records. Updates labels, stops containers whose copy is no longer active,
+ * deletes what an operator has removed, and reports what it finds.
  */
 
 import { type AssignedVolume, type AssignedVolumes, hasDrifted } from '../../api/volumes/volume-protocol.ts';
@@ -23,11 +23,11 @@ import type { VolumeDirectories } from './directories.ts';
 import { undoFill } from './fill.ts';
 
 const abandonedMs = 3_600_000;
-/** A discarded set that is still in use is looked at again after this time. */
+/** Retry delay for deleting a discarded copy that is still in use. */
 const inUseMs = 2_000;
 /** A new volume fills fast, so it is measured often at first. */
 const measure = { firstMs: 20_000, maxMs: 600_000 } as const;
-/** Walking through one volume takes at most this share of the time. */
+/** The maximum fraction of time spent measuring one volume. */
 const measureShare = 1 / 500;
 const mb = 2 ** 20;
 
@@ -36,7 +36,7 @@ type Ports = Pick<CellOptions, 'hostPaths' | 'volumeDirectories'>;
 interface Options {
   assigned(): Assigned;
   running(): readonly Container[];
-  /** The presence has changed. */
+  /** Called when the presence changes. */
   onChange(): void;
 }
 
@@ -58,14 +58,14 @@ export class VolumeKeeper {
   readonly #options: Options;
   readonly #cell: CellContext;
   readonly #loop: Loop;
-  /** Work that may take long or wait for a volume's turn. It holds up nothing else. */
+  /** Background work that may be slow or wait for a volume lock. */
   readonly #chores: KeyedQueue<string>;
   readonly #walks: KeyedQueue<string>;
   readonly #checker: CopyChecker;
-  /** By set, by the monotonic clock. */
+  /** When each copy was first seen abandoned, in monotonic time. */
   #abandonedSince = new Map<string, number>();
   readonly #measured = new Map<string, { readonly dueAt: number; readonly gapMs: number }>();
-  /** The last measured size of each set. Records follow only larger changes. */
+  /** The last measured size of each copy. Records are updated only for larger changes. */
   readonly #bytes = new Map<string, number>();
   #said: Said = {};
 
@@ -92,7 +92,7 @@ export class VolumeKeeper {
     return this.#said;
   }
 
-  /** Of the volumes whose active copy is here, by name. */
+  /** Returns the sizes of the volumes whose active copy is on this cell, by name. */
   sizes(): Map<string, number> {
     const sizes = new Map<string, number>();
     for (const record of this.#assigned?.records ?? []) {
@@ -102,13 +102,13 @@ export class VolumeKeeper {
     return sizes;
   }
 
-  /** The records have changed. */
+  /** Called when the records change. */
   heard(): void {
     this.lookAtContainers();
     this.#loop.wake();
   }
 
-  /** Stops containers whose set is no longer the active copy. It reads no disk, so one that hangs cannot delay it. */
+  /** Stops containers whose copy is no longer active. Does no disk I/O, so a hung disk cannot delay it. */
   lookAtContainers(): void {
     const assigned = this.#assigned;
     const { runtime, log, signal, mounts } = this.#cell;
@@ -139,7 +139,7 @@ export class VolumeKeeper {
     this.#options.onChange();
   }
 
-  /** Begins the work that the sets need, and returns what the presence says about the disk. */
+  /** Starts any pending work on the copies, and returns the disk status for the presence. */
   async #lookAtDisk(folders: VolumeDirectories): Promise<VolumeDisk> {
     const folder = folders.root;
     try {
@@ -168,13 +168,13 @@ export class VolumeKeeper {
     }
   }
 
-  /** Queues the work that brings the sets in line with the records. */
+  /** Queues the work that reconciles the copies with the records. */
   #tend(labels: readonly SetLabel[], assigned: AssignedVolumes): void {
     const now = this.#cell.clock.monotonic();
     const records = new Map(assigned.records.map((record) => [record.volumeId, record]));
     this.#forgetGoneSets(labels);
 
-    // A set that is no longer abandoned drops out of the new map.
+    // Rebuild the map to drop copies that are no longer abandoned.
     const abandonedBefore = this.#abandonedSince;
     this.#abandonedSince = new Map();
     for (const label of labels) {
@@ -191,7 +191,7 @@ export class VolumeKeeper {
     }
   }
 
-  /** Forgets the sizes of sets that are no longer on the disk. */
+  /** Drops the sizes of copies that are no longer on disk. */
   #forgetGoneSets(labels: readonly SetLabel[]): void {
     const onDisk = new Set(labels.map(({ id }) => id));
     for (const id of this.#measured.keys()) if (!onDisk.has(id)) this.#measured.delete(id);
@@ -204,14 +204,17 @@ export class VolumeKeeper {
     this.#chores.push(label.id, () => volumes.inTurn(label.volumeId, signal, () => this.#stamp(label.id)));
   }
 
-  /** Undoes a fill that has not ended. Its task may never start again, and a copy or a backup would take it for data. */
+  /**
+   * Undoes an interrupted fill. Its task may never restart, and a copy or backup would mistake the partial files for
+   * data.
+   */
   #undoUnfinishedFill({ id, volumeId, filling }: SetLabel): void {
     const { volumes, signal } = this.#cell;
     if (filling === undefined) return;
     this.#chores.push(`fill ${id}`, () => volumes.inTurn(volumeId, signal, () => undoFill(this.#cell, id)));
   }
 
-  /** Notes since when nothing uses an abandoned set, and deletes it after `abandonedMs`. */
+  /** Tracks how long an abandoned copy has been unused, and deletes it after `abandonedMs`. */
   #removeIfLongAbandoned(
     { id, at }: SetLabel,
     abandonedBefore: ReadonlyMap<string, number>,
@@ -220,14 +223,14 @@ export class VolumeKeeper {
     const { volumes, signal } = this.#cell;
     if (volumes.isUsed(id)) return;
 
-    // A job that continues with the set writes its label anew, so the wait begins again.
+    // A job that resumes the copy rewrites its label, which resets the timer.
     const key = `${id} ${at}`;
     const since = abandonedBefore.get(key) ?? now;
     this.#abandonedSince.set(key, since);
     if (now - since >= abandonedMs) this.#chores.push(id, () => volumes.folders.remove(id, { signal }));
   }
 
-  /** Writes to a label what it must learn. It reads label and record again, because it has waited for its turn. */
+  /** Updates a label from its record. Rereads both, since they may have changed while waiting for the lock. */
   async #stamp(id: string): Promise<void> {
     const { volumes, config } = this.#cell;
     const label = await volumes.folders.read(id);
@@ -236,7 +239,7 @@ export class VolumeKeeper {
     if (stamp !== undefined) await volumes.folders.stamp(id, stamp);
   }
 
-  /** Deletes a set as ordered, once nothing uses it. It keeps one whose label does not meet the terms of the order. */
+  /** Deletes a discarded copy once it is unused. Keeps it if its label does not meet the conditions of the request. */
   async #discard(id: string, volumeId: string, assigned: AssignedVolumes): Promise<void> {
     const { volumes, links, clock, log, signal } = this.#cell;
     const report = () => links.request('reportVolumes', { sizes: [], deleted: [id] }, { signal });
@@ -263,7 +266,7 @@ export class VolumeKeeper {
     await report();
   }
 
-  /** Measures a set and reports its size. Only the active copy changes, so the others are measured once. */
+  /** Measures a copy and reports its size. Only the active copy changes, so the others are measured once. */
   #measureIfDue(id: string, record: AssignedVolume, now: number): void {
     const { volumes, clock, links, log, signal } = this.#cell;
     const set = record.sets.find((set) => set.id === id);

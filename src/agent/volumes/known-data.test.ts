@@ -1,4 +1,4 @@
-/** A cell beside data of an earlier cluster, and with a volume that gets another name. */
+/** Tests how a cell handles data from a previous cluster, and renamed volumes. */
 
 import { expect, test } from 'vitest';
 import { cell, other } from '../../../test/kit/cells/cell-requests.ts';
@@ -13,7 +13,7 @@ import { AdoptedVolumes } from './adopted.ts';
 const earlier = { ...dataVolume, id: 'old', volumeId: 'v0', epoch: 2, hasCounted: true };
 
 test.each(['another cell', 'the home'])(
-  'a new volume waits for a choice while %s has earlier data',
+  "a new volume waits for an operator's decision when %s has existing data",
   async (where) => {
     const world = await volumeWorld();
     const volumeDisk = { folder: '/v', canSnapshot: false, found: [earlier] };
@@ -32,7 +32,7 @@ test.each(['another cell', 'the home'])(
   },
 );
 
-test('the servers learn of all sets of a host that has many', async () => {
+test('reports all copies on a host that has many', async () => {
   const world = await volumeWorld();
   for (let number = 0; number < 200; number++) await world.onDisk(`s${number}`, 1, `v${number}`);
   await world.restartAgent();
@@ -40,7 +40,7 @@ test('the servers learn of all sets of a host that has many', async () => {
   expect(world.disk()?.found).toHaveLength(64);
 });
 
-test('labels follow a rename that the agent has missed, and the old name is free', async () => {
+test('updates labels after a rename that the agent missed, and frees the old name', async () => {
   const world = await volumeWorld();
   await world.onDisk('s0', 1, 'v0');
   await world.onDisk('now', 2, 'v0');

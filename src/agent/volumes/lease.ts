@@ -1,4 +1,4 @@
-/** Who may touch the volumes of this cell now. Starts of containers, pauses, switches and copies of files all ask here. */
+/** Locks for this cell's volumes, used by container starts, pauses, switchovers and file copies. */
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Limit, limit } from '../limit.ts';
@@ -9,14 +9,14 @@ const lookMs = 200;
 export class VolumeLeases {
   readonly #clock: Clock;
   readonly #turns = new Map<string, Limit>();
-  /** The volumes of the container of each `skep cp`. */
+  /** The volumes mounted by the container of each running `skep cp`. */
   readonly #copies = new Set<{ readonly volumeIds: readonly string[] }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** One after the other for each volume. Always in the same order, so that two never wait for each other. */
+  /** Runs `work` while holding each volume's lock. Locks are always taken in the same order to avoid deadlocks. */
   inTurn<T>(volumeIds: readonly string[], signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     return [...new Set(volumeIds)].sort().reduce((inner, id) => {
       const turn = this.#turns.get(id) ?? limit(1);
@@ -25,7 +25,9 @@ export class VolumeLeases {
     }, work)();
   }
 
-  /** The engine locks a container while it copies files, so it could neither pause nor continue it in time. */
+  /**
+   * Tracks a file copy. The engine locks the container while copying, so it could not be paused or unpaused in time.
+   */
   async whileCopying<T>(
     volumeIds: readonly string[],
     signal: AbortSignal,
@@ -44,7 +46,7 @@ export class VolumeLeases {
     return [...this.#copies].some((copy) => copy.volumeIds.some((id) => volumeIds.includes(id)));
   }
 
-  /** A turn without a copy of files. Containers may start while it waits. Throws `Busy` when the copies do not end. */
+  /** Takes the locks once no file copy is running. Containers can start while it waits. Throws `Busy` on timeout. */
   async alone<T>(volumeIds: readonly string[], signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     const clock = this.#clock;
     const attempt = async () => (this.isCopying(volumeIds) ? undefined : { result: await work() });

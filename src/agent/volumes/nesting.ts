@@ -1,4 +1,4 @@
-/** Runs work inside, or beside, other work. */
+/** Helpers for nested and concurrent work. */
 
 /** Runs the work inside one wrapper for each item. The last item is the outermost. */
 export function inAll<T, R>(
@@ -9,7 +9,10 @@ export function inAll<T, R>(
   return all.reduce((inner, item) => () => wrap(item, inner), work)();
 }
 
-/** Reads beside a run, which mostly waits. When one of the two fails, the other is ended first. */
+/**
+ * Runs `read` concurrently with `run`, which mostly waits. If either fails, aborts and awaits the other before
+ * throwing.
+ */
 export async function beside<T>(
   signal: AbortSignal,
   run: (signal: AbortSignal) => Promise<unknown>,

@@ -1,4 +1,4 @@
-/** Gets a volume ready for a container that is about to start. The caller holds the volume's turn. */
+/** Prepares a volume for a container that is about to start. The caller holds the volume lock. */
 
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
 import type {
@@ -24,9 +24,9 @@ export interface Opening {
   readonly record: AssignedVolume;
   readonly assigned: AssignedVolumes;
   readonly user: VolumeOpener;
-  /** Undefined: it is a task, or only reads. */
+  /** Undefined for tasks and read-only mounts. */
   readonly writes?: DiskWriter | undefined;
-  /** A majority of the servers has agreed to this epoch before, and the container only replaces one that crashed. */
+  /** Whether a quorum has already confirmed this epoch and the container only replaces a crashed one. */
   readonly isAgreed: boolean;
   readonly signal: AbortSignal;
   /** For `skep why`. */
@@ -34,8 +34,8 @@ export interface Opening {
 }
 
 /**
- * Checks the disk against the record, gets the consent of the servers, and stamps the active copy. Throws `MountWait`
- * until record and disk agree. Any other error fails the start.
+ * Checks the disk against the record, gets the servers' approval, and updates the active copy's label. Throws
+ * `MountWait` until the record and the disk match. Any other error fails the start.
  */
 export async function openVolume(opening: Opening): Promise<void> {
   const { cell, record, writes } = opening;
@@ -74,8 +74,8 @@ async function stampActiveCopy({ cell, record, writes }: Opening): Promise<void>
 }
 
 /**
- * After a restore of the store, shows the servers who wrote to a volume that another container still holds. Throws
- * `MountWait` if this container must not follow that one.
+ * After a store restore, reports the past writers of a volume that another container is still using. Throws `MountWait`
+ * if this container must not take over from it.
  */
 export async function compareWriters(opening: Opening): Promise<void> {
   const { cell, record, user } = opening;
@@ -87,8 +87,8 @@ export async function compareWriters(opening: Opening): Promise<void> {
 }
 
 /**
- * Asks the servers for the volume, and makes the directory or the snapshot that they want first. Only the answer of a
- * majority lets the cell begin an empty directory, because its own list may be old.
+ * Requests the volume from the servers, first creating the directory or snapshot they require. Creating an empty
+ * directory needs a quorum, because the cell's assignments may be stale.
  */
 async function askServers(opening: Opening, writers: Asked['writers']): Promise<void> {
   const { cell, record, user, signal } = opening;
@@ -117,8 +117,8 @@ async function askServers(opening: Opening, writers: Asked['writers']): Promise<
 }
 
 /**
- * Sends one request to open the volume.
- * @param tries a snapshot that no record names would stay on the disk, so its report is repeated
+ * Sends a request to open the volume.
+ * @param tries the number of attempts. Snapshot reports are retried, because an unrecorded snapshot would stay on disk
  */
 async function ask(opening: Opening, asked: Asked, tries = 1) {
   const { cell, signal, record } = opening;
@@ -128,7 +128,7 @@ async function ask(opening: Opening, asked: Asked, tries = 1) {
     } catch (error) {
       const isEarly = error instanceof SkepError && error.code === 'ResourceConflict';
       if (isEarly || isDefinite(error)) {
-        // The servers have refused the snapshot, so no record will ever name it.
+        // The servers rejected the snapshot, so no record will ever reference it.
         if (typeof asked.snapshot === 'object' && tried === 1)
           await cell.volumes.folders.remove(asked.snapshot.id, { signal: cell.signal });
         throw isEarly ? new MountWait(messageOf(error)) : error;
@@ -142,7 +142,7 @@ async function ask(opening: Opening, asked: Asked, tries = 1) {
   }
 }
 
-/** Makes the snapshot before a new definition writes. If that fails, an update fails, and other starts continue. */
+/** Takes a snapshot before a new definition writes to the volume. An error fails an update, but not other starts. */
 async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked['snapshot']> {
   const { cell, record, signal } = opening;
   const { volumes } = cell;
@@ -166,7 +166,7 @@ async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked[
   }
 }
 
-/** Runs work on the disk, and turns each failure into a wait: a disk that is full, broken or away may come back. */
+/** Runs disk operations and turns any failure into a wait, because a full, faulty or unmounted disk may recover. */
 export async function onDisk<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();

@@ -1,8 +1,8 @@
-/** What servers and cells say to each other about sinks. */
+/** Messages between servers and cells about log sinks. */
 import { z } from 'zod';
 import { sinkSchema, sinksMax } from '../../model/sink.ts';
 
-/** What is sealed. */
+/** The part of a sink that is stored encrypted. */
 export const sinkTargetSchema = z.object({
   url: z.string(),
   tenant: z.string().optional(),
@@ -20,7 +20,7 @@ const cellSinkSchema = sinkSchema.pick({
 });
 export type CellSink = z.infer<typeof cellSinkSchema>;
 
-/** A part of the welcome. The list with the highest epoch and revision counts. */
+/** Sent in the welcome message. The list with the highest epoch and revision wins. */
 export const sinkListSchema = z.object({
   epoch: z.number(),
   revision: z.number(),
@@ -45,22 +45,22 @@ export type SinkTest = Omit<z.infer<typeof sinkTestRequest>, 'kind'>;
 const reason = z.string().max(500);
 export const sinkTestAnswerSchema = z.object({ tookMs: z.number(), failure: reason.optional() });
 
-/** How a sink fares on one cell. Times are by the clock of the cell. */
+/** A sink's delivery status on one host. Times use the host's clock. */
 export const sinkProgressSchema = z.object({
-  /** How long ago the oldest line was written that still waits. Less than 10 s counts as 0. */
+  /** Age of the oldest unsent line. Reported as 0 if under 10 s. */
   behindMs: z.number(),
-  /** `isLasting`: for a minute or more. */
+  /** `isLasting` is true once the failure has lasted a minute. */
   failure: z.object({ since: z.number(), isLasting: z.boolean(), reason }).optional(),
-  /** Lines that Loki has refused for good, with the time and the reason of the last ones. */
+  /** Lines that Loki permanently rejected, with the latest time and reason. */
   refused: z.object({ count: z.number(), at: z.number(), reason }).optional(),
-  /** Logs of containers of which the cell deleted lines before it could send them, and when it last did. */
+  /** Number of container logs that had lines deleted before they were sent, and when that last happened. */
   deleted: z.object({ count: z.number(), at: z.number() }).optional(),
-  /** Why lines may come twice: the position cannot be saved, or was damaged. */
+  /** Why lines may be duplicated: the position cannot be saved or was corrupt. */
   note: reason.optional(),
 });
 export type SinkProgress = z.infer<typeof sinkProgressSchema>;
 
-/** It has no answer. Only servers that have `sinks` in their welcome get it, because others disconnect. */
+/** Has no response. Sent only to servers that advertise `sinks` in their welcome, because others would disconnect. */
 export const sinkReportSchema = z.object({
   type: z.literal('sinks'),
   sinks: z

@@ -1,4 +1,4 @@
-/** Routes for sinks. No answer has the URL of a sink. */
+/** Routes for log sinks. Responses never include a sink's URL. */
 
 import { z } from 'zod';
 import { domainNameSchema, guidSchema } from '../../model/ids.ts';
@@ -11,14 +11,17 @@ const written = z.object({ revision: z.number() });
 
 const sinkCellSchema = sinkProgressSchema.partial().extend({
   cellId: z.string(),
-  /** `older`: its release has no sinks. `unknown`: it is lost, or has not reported to this server yet. */
+  /**
+   * `older`: the host's release does not support sinks. `unknown`: the host is down or has not reported to this server
+   * yet.
+   */
   state: z.enum(['ok', 'behind', 'failing', 'older', 'unknown']),
 });
 export type SinkCell = z.infer<typeof sinkCellSchema>;
 
 const shownSinkSchema = sinkSchema.omit({ v: true, id: true, version: true });
 const sinkViewSchema = shownSinkSchema.extend({
-  /** The worst state of its cells. */
+  /** The worst state across all hosts. */
   state: sinkCellSchema.shape.state,
   cells: z.array(sinkCellSchema),
 });
@@ -47,7 +50,7 @@ export const sinkRoutes = {
       /** Replaces the sink with the same name, resuming from its position. */
       replace: z.boolean().default(false),
     }),
-    /** `notes`: what somebody should know about the change, though it is done. */
+    /** `notes` has information for the user about the successful change. */
     response: written.extend({ sink: shownSinkSchema, notes: z.array(z.string()) }),
   },
   /** Sends a test line from each host, waiting up to 15 s. `failure` is omitted on success. */

@@ -1,4 +1,4 @@
-/** What `skep sink` and the problems say about sinks. */
+/** Log sink text for `skep sink` and the problem list. */
 import { plural, someOf } from '../../base/core/text.ts';
 import type { SinkCell } from './sink-routes.ts';
 
@@ -14,7 +14,7 @@ export const linesText = (applications: readonly string[]): string =>
 export const olderText = (cells: readonly Pick<SinkCell, 'cellId'>[]): string =>
   `${cellsText(cells)} ${cells.length === 1 ? 'is running' : 'are running'} an older Skep version that cannot forward logs`;
 
-/** What will never arrive from these cells. `at`: when it happened last. */
+/** Describes permanently lost logs from these cells. `at` is the time of the latest loss. */
 export function lossesOf(cells: readonly SinkCell[]): { readonly text: string; readonly at: number }[] {
   return (['refused', 'deleted'] as const).flatMap((field) => {
     const hit = cells.filter((cell) => cell[field] !== undefined);

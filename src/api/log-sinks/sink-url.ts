@@ -1,4 +1,4 @@
-/** What the URL of a sink means. A URL may hold a token or a password, so no refusal repeats it. */
+/** Parses log sink URLs. A URL may contain a token or password, so errors never include it. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { Sink } from '../../model/sink.ts';
 import { type Login, loginOf, readUrl } from '../alerts/channel-url.ts';
@@ -8,7 +8,7 @@ export interface SinkAddress extends Pick<Sink, 'kind' | 'shown'> {
   /** An IPv6 address has no brackets. */
   readonly host: string;
   readonly port: number;
-  /** Of Loki's push API, with the query. */
+  /** The path of Loki's push API, including the query string. */
   readonly path: string;
   readonly login: Login | undefined;
 }

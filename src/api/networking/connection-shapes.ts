@@ -1,18 +1,21 @@
-/** What a cell answers when a server asks how many connections its instances have, and where they listen. */
+/** A cell's responses to queries about its instances' connections and listening ports. */
 import { z } from 'zod';
 
 export const connectionsAnswerSchema = z.object({
-  /** Open TCP connections, by instance guid. It lacks instances that the kernel cannot tell from their host. */
+  /** Open TCP connections by instance GUID. Omits instances that the kernel cannot distinguish from their host. */
   instances: z.record(z.string(), z.number().int().min(0)),
 });
 export type ConnectionsAnswer = Readonly<z.infer<typeof connectionsAnswerSchema>>;
 
 export const listeningAnswerSchema = z.object({
-  /** Where programs of a container listen for TCP: `8080`, or `127.0.0.1:8080`. Absent: the cell cannot see it. */
+  /**
+   * The container's listening TCP addresses, such as `8080` or `127.0.0.1:8080`. Omitted if the host cannot determine
+   * them.
+   */
   listens: z.array(z.string().max(32)).max(4_096).optional(),
 });
 
-/** What an edge host answers: how many requests of routes each LRP works on, by their age. */
+/** An edge host's count of in-flight requests, by service and age. */
 export const openRequestsSchema = z.object({
   open: z.array(z.object({ guid: z.string(), ageMs: z.number().min(0), count: z.number().int().min(1) })),
 });

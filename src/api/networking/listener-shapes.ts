@@ -1,4 +1,4 @@
-/** The question to a cell which programs of its host listen on some ports, and the answer. */
+/** The query for which processes listen on given host ports, and its response. */
 import { z } from 'zod';
 import { wantedAddressSchema } from '../../model/public-address.ts';
 import { protocolSchema } from '../../model/service.ts';
@@ -8,21 +8,21 @@ const port = z.number().int().min(1).max(65_535);
 export const wantedPortSchema = z.object({
   port,
   protocol: protocolSchema,
-  /** `true`: it is wanted only at 127.0.0.1, so programs at other addresses do not matter. */
+  /** True if the port is needed only on 127.0.0.1, so listeners on other addresses do not conflict. */
   hostOnly: z.boolean().optional(),
 });
 export type WantedPort = Readonly<z.infer<typeof wantedPortSchema>>;
 
-/** Ports that the cell holds for published ports are free. */
+/** Ports that the cell itself reserves for published ports are reported as free. */
 export const listenersAnswerSchema = z.object({
   taken: z
     .array(
       z.object({
         port,
         protocol: protocolSchema,
-        /** Such as `nginx (pid 812)`. Empty: nobody can tell. */
+        /** For example, `nginx (pid 812)`. Empty if unknown. */
         program: z.string().max(200),
-        /** `true`: a service of Docker Swarm publishes it. */
+        /** True if a Docker Swarm service publishes the port. */
         isSwarm: z.boolean().optional(),
       }),
     )
@@ -32,7 +32,7 @@ export const listenersAnswerSchema = z.object({
 });
 export type ListenersAnswer = Readonly<z.infer<typeof listenersAnswerSchema>>;
 
-/** What a server asks a cell before it gives out a port or an address. */
+/** Checks that a server runs on a cell before allocating a port or address. */
 export const useQuestions = [
   /** One frame about the programs of the host that listen on these ports. */
   z.object({ kind: z.literal('listeners'), ports: z.array(wantedPortSchema).max(64) }),

@@ -10,11 +10,11 @@ test.each([
   ['b', 'abc', 'ca'],
   ['b', 'fedcba', 'cde'],
   ['e', 'abcdef', 'fab'],
-])('cell %s of %s asks %s', (self, all, asked) => {
+])('cell %s of %s probes %s', (self, all, asked) => {
   expect(neighboursOf(self as CellId, cells(all)).join('')).toBe(asked);
 });
 
-/** `a:bc` says that b and c do not answer a. */
+/** `a:bc` means that b and c do not respond to a. */
 const said = (text: string): Map<CellId, Set<CellId>> =>
   new Map(
     text.split(' ').map((one) => {
@@ -39,6 +39,6 @@ test.each([
   ['two hosts do not reach each other', 'ab', 'a:b b:a', ''],
   ['more than half are silent', 'abcde', 'a:bcd b c d e:bcd', ''],
   ['somebody names a cell that is gone', 'abc', 'a:x b:x c:x', ''],
-])('%s: of %s, where %s, silent are %j', (_, all, voices, silent) => {
+])('%s: among cells %s with reports %s, marks %j as unresponsive', (_, all, voices, silent) => {
   expect([...silentCells(cells(all), said(voices))].sort().join('')).toBe(silent);
 });

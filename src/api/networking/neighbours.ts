@@ -1,14 +1,14 @@
 /**
- * Who asks whom whether its host still answers, and whom servers believe. Each cell asks three others. So a cluster of
- * 100 hosts asks as little of each as one of four.
+ * Decides which cells probe each other, and which reports servers trust. Each cell probes three others, so the load per
+ * host is the same with 100 hosts as with four.
  */
 import type { CellId } from '../../model/ids.ts';
 
 const askedCount = 3;
-/** One cell alone may have a broken cable. */
+/** A single report may be caused by the reporter's own network. */
 const enoughVoices = 2;
 
-/** The next cells by name. After the last one comes the first. */
+/** The next cells in name order, wrapping around. */
 export function neighboursOf(self: CellId, cells: Iterable<CellId>): CellId[] {
   const others = [...cells].filter((cell) => cell !== self).sort();
   const start = Math.max(
@@ -19,10 +19,9 @@ export function neighboursOf(self: CellId, cells: Iterable<CellId>): CellId[] {
 }
 
 /**
- * The cells whose hosts do not answer: two neighbours say so, or all that can. When that would be more than half, the
- * fault is elsewhere, and no cell counts as silent.
- *
- * @param said for each cell that speaks: which neighbours do not answer it
+ * Returns the cells reported as unresponsive by two neighbours, or by all that can report. If that is more than half
+ * the cells, the fault is elsewhere and none is returned.
+ * @param said the unresponsive neighbours of each reporting cell
  */
 export function silentCells(
   cells: readonly CellId[],
@@ -37,7 +36,7 @@ export function silentCells(
     const isSilent = (cell: CellId): boolean => {
       const place = places.get(cell);
       if (place === undefined) return false;
-      // The connection of a host that has just died looks alive, but such a cell can say nothing.
+      // A host that has just died still looks connected, but cannot report.
       const able = askersOf(sorted, place).filter((one) => said.has(one) && !silent.has(one));
       const voices = able.filter((one) => said.get(one)?.has(cell) === true).length;
       return voices > 0 && voices >= Math.min(enoughVoices, able.length);

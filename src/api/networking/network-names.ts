@@ -1,18 +1,18 @@
-/** Who has which name on a network that applications share. Name servers and `skep why` both ask here. */
+/** Resolves name ownership on networks shared between applications. Used by name servers and `skep why`. */
 import { networkZone } from '../../model/service.ts';
 import type { ListedService } from './service-list.ts';
 
 type Member = Pick<ListedService, 'guid' | 'names' | 'networks' | 'since'>;
 
-/** The names that a service asks for on a network, besides that of its LRP. */
+/** The names that a service requests on a network, in addition to its LRP name. */
 const namesOn = ({ names, networks = [] }: Member, zone: string): string[] => [
   ...names,
   ...networks.flatMap(({ name, aliases = [] }) => (networkZone(name) === zone ? aliases : [])),
 ];
 
 /**
- * The owners of all names, by the zone of the network. Each service has the name of its LRP. Any other name stays with
- * the oldest, so that a new application cannot take the clients of one that runs.
+ * The owner of each name, by network zone. Each service owns its LRP name. Other names go to the oldest service, so
+ * that a new application cannot take a running one's clients.
  */
 export function networkOwners<T extends Member>(services: readonly T[]): Map<string, Map<string, T>> {
   const members = services
@@ -32,8 +32,8 @@ export function networkOwners<T extends Member>(services: readonly T[]): Map<str
 }
 
 /**
- * The name of the service in a name that Docker would make: `web` for `shop-web-1`, `web.shop_default` and `web.`.
- * @param networks the names of the networks that count, in small letters
+ * Extracts the service from a Docker-style name: `web` from `shop-web-1`, `web.shop_default` or `web.`.
+ * @param networks the lowercase network names to strip
  */
 export function withoutDockerParts(name: string, application: string, networks: readonly string[]): string {
   const bare = name.replace(/\.$/, '');

@@ -37,6 +37,6 @@ test.each<[ServiceSettings | undefined, ServiceSettings | undefined, string[]]>(
     },
     ['may reach none → mail', 'egress none → tcp:10.0.0.0/8:443,1-9, all:10.1.0.0/16,10.2.0.0/16'],
   ],
-])('from %j to %j', (before, after, texts) => {
+])('describes the change from %j to %j', (before, after, texts) => {
   expect(serviceDifferences(before, after).map(differenceText)).toEqual(texts);
 });

@@ -1,4 +1,4 @@
-/** What differs between the names and published ports of an LRP before and after a change, in words. */
+/** Describes changes to an LRP's service names and published ports. */
 import type { EgressRule, PublishedPort, ServiceSettings } from '../../model/service.ts';
 import type { Difference } from '../status/plan-shapes.ts';
 

@@ -1,7 +1,6 @@
 /**
- * The list of services that servers send to every cell: names, addresses, and where the instances are. A cell makes the
- * rules of its kernel from it. It comes in parts, and only the last part makes it valid: a list that lacks services
- * would cut off their clients.
+ * The service list that servers send to every cell: names, addresses and instance locations. Cells build their kernel
+ * rules from it. It is sent in parts and applies only after the last one, because a partial list would cut off clients.
  */
 import { z } from 'zod';
 import { cellIdSchema, domainNameSchema, processGuidSchema } from '../../model/ids.ts';
@@ -31,44 +30,44 @@ export type ListedInstance = Readonly<z.infer<typeof listedInstanceSchema>>;
 
 export const listedServiceSchema = z.object({
   guid: processGuidSchema,
-  /** Its domain. */
+  /** The service's application. */
   application: domainNameSchema,
   address: z.string(),
-  /** In its application, the main one first. */
+  /** Its names within the application, primary name first. */
   names: z.array(z.string()),
-  /** `true`: the names are its own choice. They win over those that were made from the names of LRPs. */
+  /** True if the names were set explicitly. They take precedence over derived names. */
   named: z.boolean().optional(),
-  /** `true`: its names have the addresses of its ready instances. */
+  /** True if its names resolve to the addresses of its ready instances. */
   dnsrr: z.boolean().optional(),
   /** The networks that it shares with other applications, and its aliases there. */
   networks: z.array(z.object({ name: z.string(), aliases: z.array(z.string()).optional() })).optional(),
-  /** With `networks`: when its LRP was created. There the oldest service gets a name that several have. */
+  /** The service's creation time, set with `networks`. On a shared network, the oldest service wins a name conflict. */
   since: z.number().optional(),
   /** The networks inside its application that it is on. */
   innerNetworks: z.array(z.string()).optional(),
   publish: z.array(publishedPortSchema).optional(),
-  /** Those that run, by index. */
+  /** Running instances, ordered by index. */
   instances: z.array(listedInstanceSchema),
 });
 export type ListedService = Readonly<z.infer<typeof listedServiceSchema>>;
 
 export const listedCellSchema = z.object({
   cell: cellIdSchema,
-  /** Where its host ports are. */
+  /** The address at which its host ports are reachable. */
   address: z.string(),
-  /** Its host does not answer, so no new connection goes there. */
+  /** The host is unresponsive, so it gets no new connections. */
   silent: z.boolean().optional(),
-  /** Its agent is away. Instances that it left may still run. */
+  /** The agent is offline, but its instances may still be running. */
   lost: z.boolean().optional(),
 });
 export type ListedCell = Readonly<z.infer<typeof listedCellSchema>>;
 
-/** Some instances of a service that the cell knows already. An LRP may have thousands, and few change at a time. */
+/** An incremental update to a known service's instances. An LRP may have thousands, and few change at a time. */
 export const changedInstancesSchema = z.object({
   guid: processGuidSchema,
-  /** New and changed ones. */
+  /** New and changed instances. */
   instances: z.array(listedInstanceSchema),
-  /** The instance guids of those that ended. */
+  /** The GUIDs of instances that have ended. */
   gone: z.array(z.string()),
 });
 export type ChangedInstances = Readonly<z.infer<typeof changedInstancesSchema>>;
@@ -76,13 +75,13 @@ export type ChangedInstances = Readonly<z.infer<typeof changedInstancesSchema>>;
 /** Server → cell. */
 export const servicesMessageSchema = z.object({
   type: z.literal('services'),
-  /** The revision of the store that the list equals after this message. */
+  /** The store revision that the list reflects after this message. */
   revision: z.number(),
-  /** When the store was restored last: see `assignments`. */
+  /** Time of the last store restore. See `assignments`. */
   epoch: z.number().optional(),
-  /** `true`: a new list begins. */
+  /** True if this message starts a new list. */
   full: z.boolean(),
-  /** `false`: more parts follow, and nothing of the new list is valid yet. */
+  /** False if more parts follow, in which case the new list must not be applied yet. */
   last: z.boolean(),
   /** The addresses of services and containers, such as 198.19.0.0/16. */
   range: z.string(),
@@ -92,7 +91,7 @@ export const servicesMessageSchema = z.object({
   goneCells: z.array(cellIdSchema).optional(),
   /** New services, and those whose names or published ports changed, with their instances. */
   services: z.array(listedServiceSchema),
-  /** What changed in other services. It comes after `services`, and may be about one of them. */
+  /** Instance changes. Applied after `services`, and may refer to one of them. */
   changes: z.array(changedInstancesSchema).optional(),
   /** Services that are no longer there. */
   gone: z.array(processGuidSchema),
@@ -100,12 +99,12 @@ export const servicesMessageSchema = z.object({
 export type ServicesMessage = Readonly<z.infer<typeof servicesMessageSchema>>;
 
 /**
- * Cell → server. The first one on a connection asks for the list. Only servers that say `services` in their welcome get
- * it, because others disconnect.
+ * Cell → server. The first message on a connection requests the list. Sent only to servers that advertise `services` in
+ * their welcome, because others would disconnect.
  */
 export const routingMessageSchema = z.object({
   type: z.literal('routing'),
-  /** The rules of this host are those of this revision of the list. 0: there are none yet. */
+  /** The list revision that this host's rules reflect, or 0 if it has no rules yet. */
   revision: z.number(),
   /** The `epoch` of that list. */
   epoch: z.number().optional(),

@@ -1,4 +1,4 @@
-/** What clients get to know about services. */
+/** Response schemas for service networking. */
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
 import { listedServiceSchema } from './service-list.ts';
@@ -7,7 +7,7 @@ export const serviceViewSchema = z.object({
   ...listedServiceSchema.shape,
   /** Desired number of instances. */
   wanted: z.number().int(),
-  /** Open TCP connections to the ready instances. Absent: nobody asked, or a cell did not tell. */
+  /** Open TCP connections to ready instances. Omitted if not requested or if a host did not respond. */
   connections: z.number().int().optional(),
 });
 export type ServiceView = Readonly<z.infer<typeof serviceViewSchema>>;
@@ -24,9 +24,9 @@ export const serviceQueryShape = {
 };
 
 export const serviceTraceSchema = z.object({
-  /** The service that the name means. Absent: there is none. */
+  /** The service that the name resolves to, if any. */
   service: serviceViewSchema.optional(),
-  /** From the name to the instances. The first one that is not `ok` is where a connection ends. */
+  /** The steps from the name to the instances. A connection fails at the first step that is not `ok`. */
   steps: z.array(
     z.object({
       ok: z.boolean(),

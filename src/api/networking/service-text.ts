@@ -1,4 +1,4 @@
-/** How lists write the ports of a service. */
+/** Formats a service's ports for lists. */
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { PublishedPort } from '../../model/service.ts';
 import type { ListedService } from './service-list.ts';
@@ -26,7 +26,7 @@ export function portsText({
   );
 }
 
-/** All ports that an LRP asks for, in the same way. */
+/** All ports that an LRP requests, in the same format as `portsText`. */
 export function wantedPorts({ service, fixedPorts, ports, expose = [] }: DesiredLrp): string[] {
   return [
     ...(service?.publish ?? []).map((port) => published({ ...port, allowFrom: undefined })),

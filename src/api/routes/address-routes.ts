@@ -7,11 +7,11 @@ const params = z.object({ address: publicIpSchema });
 
 const addressViewSchema = z.object({
   ...publicAddressSchema.shape,
-  /** The hosts that say they hold it. It should be one. */
+  /** The hosts that report holding the address. There should be exactly one. */
   holders: z.array(z.object({ host: z.string(), interface: z.string().optional() })),
-  /** The hosts that can hold it next. */
+  /** The hosts that can take over the address. */
   standby: z.array(z.string()),
-  /** Edge hosts whose agent is away. Their keepalived may run on. */
+  /** Edge hosts whose agent is offline. Their keepalived may still be running. */
   away: z.array(z.string()),
   problems: z.array(z.string()),
 });

@@ -20,14 +20,14 @@ const held = {
 const certificate = { v: 1, name, held } as const;
 const fresh = attemptOf(certificate, settings);
 
-test('the longest domain decides who signs', () => {
+test('the longest matching domain determines the issuer', () => {
   const own = { ...settings, directory: 'acme', acmeFor: ['a.lan'], internalFor: ['x.a.lan', 'skep.org'] };
   for (const host of ['wiki', '10.0.0.1', '*.b.lan', 'w.x.a.lan', name])
     expect(sourceFor(host, own)).toBe('internal');
   for (const host of ['a.lan', '*.a.lan', 'myskep.org', 'lan.org']) expect(sourceFor(host, own)).toBe('acme');
 });
 
-test('a certificate is renewed after two thirds of its life, and at once for another directory', () => {
+test('renews a certificate after two thirds of its lifetime, or immediately if the ACME directory changes', () => {
   expect(certificateStep(certificate, true, settings)).toEqual({ deed: 'obtain', at: 60 * dayMs });
   expect(certificateStep(certificate, true, { ...settings, directory: 'other' })).toEqual({
     deed: 'obtain',
@@ -35,14 +35,14 @@ test('a certificate is renewed after two thirds of its life, and at once for ano
   });
 });
 
-test("without a route, Skep's certificate stays until it expires, and an operator's for ever", () => {
+test('keeps an unused managed certificate until it expires, and a custom one indefinitely', () => {
   expect(certificateStep(certificate, false, settings)).toEqual({ deed: 'delete', at: 90 * dayMs });
   expect(
     certificateStep({ ...certificate, held: { ...held, source: 'own' } }, false, settings),
   ).toBeUndefined();
 });
 
-test('a long wait holds up no warning, and new settings end it', () => {
+test('a long backoff does not delay the expiry warning, and new settings reset it', () => {
   const waiting = { ...certificate, attempt: { ...fresh, retryAt: 75 * dayMs } };
   expect(certificateStep(waiting, true, settings)).toEqual({ deed: 'warn', at: 69 * dayMs });
   expect(certificateStep(waiting, true, { ...settings, changedAt: 1 })).toEqual({
@@ -51,7 +51,7 @@ test('a long wait holds up no warning, and new settings end it', () => {
   });
 });
 
-test('an authority sees four failed orders in the first hour', () => {
+test('backoff allows four failed orders in the first hour', () => {
   let attempt = fresh;
   while (attempt.retryAt <= 3_600_000)
     attempt = failed(attempt, { stage: 'order', reason: 'no' }, attempt.retryAt);

@@ -27,26 +27,26 @@ export function certificateStep(
   const { retryAt, orders } = attemptOf(certificate, settings);
   const warning = held && ({ deed: 'warn', at: Math.max(warnsAt(held), warnedAt + dayMs) } as const);
   if (held?.source === 'own') return isUsed ? warning : undefined;
-  // The route may come back, and CAs limit how often they are asked for one name.
+  // Keep it until it expires: the route may return, and CAs rate-limit requests per hostname.
   if (!isUsed) return { deed: 'delete', at: held?.notAfter ?? (orders > 0 ? retryAt : 0) };
   const at = Math.max(retryAt, dueAt(certificate, settings));
   return warning !== undefined && warning.at < at ? warning : { deed: 'obtain', at };
 }
 
-/** From when on Skep needs the next certificate. */
+/** The time at which a new certificate is needed. */
 export function dueAt({ name, held, renew, isKeyLost }: RouteCertificate, settings: HttpsSettings): number {
   const hasOldRoot = held?.source === 'internal' && (!settings.root || held.issuer !== settings.rootName);
   const hasSource = held?.source === 'imported' || held?.source === sourceFor(name, settings);
   return held && hasSource && !hasOldRoot && !renew && !isKeyLost ? renewsAt(held) : 0;
 }
 
-/** Whether an imported certificate may take the place of this one. */
+/** Whether an imported certificate may replace this one. */
 export const yieldsTo = ({ held, isKeyLost }: RouteCertificate, { notAfter }: HeldCertificate): boolean =>
   held === undefined || (held.source !== 'own' && (isKeyLost === true || held.notAfter < notAfter));
 
 /**
- * Whether a host gets a copy of an imported wildcard. The copy is renewed for that host alone, which needs no proof
- * over DNS.
+ * Whether a hostname gets a copy of an imported wildcard certificate. The copy is renewed for that hostname alone,
+ * which needs no DNS challenge.
  */
 export function borrows(certificate: RouteCertificate, wildcard: RouteCertificate, now: number): boolean {
   const { held: lent } = wildcard;
@@ -76,13 +76,16 @@ export function ordering(attempt: Attempt, now: number): Attempt {
 
 export interface Failure {
   readonly reason: string;
-  /** `check`: the CA was not asked. `contact`: it took no order. `order`: it may count this try. */
+  /**
+   * `check`: the CA was not contacted. `contact`: it accepted no order. `order`: the attempt may count towards its rate
+   * limit.
+   */
   readonly stage: 'check' | 'contact' | 'order';
   /** How long the CA wants Skep to wait. */
   readonly waitMs?: number | undefined;
 }
 
-/** HAProxy needs a moment after the first route. That is no news. */
+/** Initial check failures to leave unreported, because HAProxy needs a moment to start after the first route. */
 const quietChecks = 2;
 
 export function failed(attempt: Attempt, { reason, stage, waitMs = 0 }: Failure, now: number): Attempt {

@@ -1,4 +1,4 @@
-/** The state of a route's certificate, for programs and in words. */
+/** The status of a route's certificate, as data and as text. */
 import { z } from 'zod';
 import { roughSpan } from '../../base/core/words.ts';
 import {
@@ -11,14 +11,14 @@ import { attemptOf, dueAt } from './certificate-step.ts';
 
 export const routeCertificateViewSchema = z.object({
   name: z.string(),
-  /** The hosts of routes that use it. */
+  /** The route hostnames that use it. */
   hosts: z.array(z.string()),
   state: z.enum(['unused', 'pending', 'failed', 'valid', 'expiring', 'expired']),
   /** `own`, `imported`, `internal`, or the URL of an ACME directory. */
   source: z.string(),
   issuer: z.string().optional(),
   notAfter: z.number().optional(),
-  /** When Skep next asks for one. */
+  /** When Skep will next request a certificate. */
   renewsAt: z.number().optional(),
   /** What is wrong, and what to do. */
   reason: z.string().optional(),

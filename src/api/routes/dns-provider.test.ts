@@ -22,7 +22,7 @@ test.each([
   'https_proxy',
   'LEGO_CA_CERTIFICATES',
   'GODEBUG',
-])('lego never gets %s', (name) => {
+])('rejects the variable %s', (name) => {
   expect(providerProblem(provider('hetzner', { [name]: 'x' }))).toMatch(
     new RegExp(`^${name} (configures|would make)`),
   );
@@ -46,7 +46,7 @@ test.each([
   ['Get "https://dns.test/set?t=p%20w": refused', 'Get "https://dns.test/set?(hidden)": refused'],
   ['header Basic YW5uOnAgdw==', 'header (hidden)'],
   ['no answer after 60 s', 'no answer after 60 s'],
-])('a complaint hides the token: %s', (said, shown) => {
+])('redacts tokens in a lego error: %s', (said, shown) => {
   const output = `2026/01/02 03:04:05 [INFO] trying\n2026/01/02 03:04:06 Could not obtain certificates:\n\terror: one or more domains had a problem:\n${said}\n`;
   const given = provider('duckdns', { DUCKDNS_TOKEN: 'p w/"x+', DUCKDNS_TTL: '60' });
   expect(legoComplaint(output, given, 1)).toBe(`lego failed with provider duckdns: ${shown}`);
@@ -56,13 +56,13 @@ test.each([
   'time limit exceeded: last error: read udp 10.0.0.2:4711->10.0.0.1:53: read: connection refused',
   'rfc2136: could not find the start of authority for _acme-challenge.a.test.: NXDOMAIN',
   'cloudflare: could not find zone for domain "a.test": unexpected response code SERVFAIL',
-])('a complaint about a name server names the setting: %s', (said) => {
+])('suggests acme.nameServers for a DNS server error: %s', (said) => {
   const complaint = legoComplaint(`2026/01/02 03:04:06 ${said}\n`, provider('duckdns', {}), 1);
   expect(complaint).toContain(said);
   expect(complaint).toMatch(/acme\.nameServers in agent\.yaml$/);
 });
 
-test('a provider that the build lacks is named with the way out', () => {
+test('explains how to get a provider that the lego build lacks', () => {
   const output = '2026/01/02 03:04:05 unrecognized DNS provider: cloudflare\n';
   expect(legoComplaint(output, provider('cloudflare', { CF_DNS_API_TOKEN: 'secret' }), 1)).toMatch(
     /does not include the cloudflare provider.*\/usr\/local\/bin$/,

@@ -1,11 +1,11 @@
-/** A DNS provider of lego: what an admin may set, and what viewers may read of lego's complaints. */
+/** Validates lego DNS provider settings, and redacts lego's errors for viewers. */
 import { z } from 'zod';
 import { refusalText } from './acme-text.ts';
 
 export const dnsProviderSchema = z.strictObject({
   /** Its code in `lego dnshelp`. */
   name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "must be a provider code listed by 'lego dnshelp'"),
-  /** As `lego dnshelp -c NAME` lists them. Skep keeps them encrypted, and no answer has them. */
+  /** The variables listed by `lego dnshelp -c NAME`. They are stored encrypted and never returned. */
   variables: z
     .array(
       z.strictObject({
@@ -18,7 +18,7 @@ export const dnsProviderSchema = z.strictObject({
     )
     .min(1)
     .max(32),
-  /** `false`: lego does not ask the name servers of the zone whether they have the record. */
+  /** Set to `false` to skip lego's DNS propagation check. */
   waits: z.boolean().default(true),
 });
 export type DnsProvider = Readonly<z.infer<typeof dnsProviderSchema>>;
@@ -27,7 +27,10 @@ const namesFile =
   /_(FILE|PATH|DIR|LOCATION|PROFILE|CA_CERTIFICATE|LOAD_CONFIG|APPLICATION_CREDENTIALS)$|EDGERC/i;
 const steers = /^(LD_|LEGO_|SSL_|GO(DEBUG|TRACEBACK)$|(PATH|HOME|TMPDIR)$)|_PROXY$/i;
 
-/** Why Skep gives lego no such provider. lego runs as root on a server, and the API must not lead to that right. */
+/**
+ * Returns why the provider is not allowed. lego runs as root on a server, so its settings must not give API users root
+ * access.
+ */
 export function providerProblem({ name, variables }: DnsProvider): string | undefined {
   if (name === 'exec')
     return 'the exec provider is not supported. To run a custom command, set acme.dnsCommand in agent.yaml';
@@ -43,7 +46,7 @@ export function providerProblem({ name, variables }: DnsProvider): string | unde
   return undefined;
 }
 
-/** No list of harmful variables is complete, so a variable must also stand in lego's help for its provider. */
+/** No denylist is complete, so each variable must also appear in lego's help for the provider. */
 export function unknownVariable({ name, variables }: DnsProvider, help: string): string | undefined {
   const known = new Set(help.match(/\b[A-Z][A-Z0-9]*_\w+/g));
   const at = variables.findIndex((variable) => !known.has(variable.name));
@@ -51,13 +54,13 @@ export function unknownVariable({ name, variables }: DnsProvider, help: string):
   return unknown && `${called(unknown.name, at)} is not listed by 'lego dnshelp -c ${name}'`;
 }
 
-/** A pasted token that ends with "=" looks like a name. */
+/** Refers to unusual names by position, because a pasted token ending in "=" parses as a name. */
 const called = (name: string, at: number): string =>
   /^[A-Z0-9]+_[A-Z0-9_]+$/.test(name) ? name : `variable ${at + 1}`;
 
-/** lego's last complaint in one line, without the values of the variables. */
+/** Returns lego's last error as one line, with variable values redacted. */
 export function legoComplaint(output: string, provider: DnsProvider, status: number): string {
-  // A complaint continues in lines without a time.
+  // An entry continues on lines without a timestamp.
   const entries = withoutValues(output, provider).split(/^(?:time=)?\d{4}[/-]\d\d[/-]\d\d[ T]\S+ /m);
   const said = (entries.at(-1) ?? '').replace(/\\[nt]|\s+/g, ' ').trim();
   if (said.includes('unrecognized DNS provider'))
@@ -71,13 +74,13 @@ export function legoComplaint(output: string, provider: DnsProvider, status: num
   return `lego failed with provider ${provider.name}: ${reason.slice(0, hint === '' ? 500 : 400) || `status ${status}`}${hint}`;
 }
 
-/** lego asks a name server for the zone and for its record, also when it need not wait for that. */
+/** lego queries a name server for the zone and its record even when the propagation check is off. */
 const ofResolver =
   /:53\b|could not (find|determine) .*(zone|start of authority|authoritative)|time limit exceeded/i;
 
 const hidden = '(hidden)';
 
-/** Providers repeat their requests in errors, and so a token may come back escaped, in a URL or as base64. */
+/** Providers echo requests in errors, so a token may appear escaped, in a URL or as base64. */
 function withoutValues(output: string, { variables }: DnsProvider): string {
   const values = variables
     .filter(({ name }) => !/_(TTL|TIMEOUT|INTERVAL)$/.test(name))

@@ -1,4 +1,4 @@
-/** The API for routes and edge hosts. No answer has the hash of a password. */
+/** The API for routes and edge hosts. Responses never include password hashes. */
 import { z } from 'zod';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 import {
@@ -64,17 +64,17 @@ const routeViewSchema = z.object({
     z.object({
       ...routeTargetSchema.shape,
       ready: z.number().int(),
-      /** Absent: there is no such LRP. */
+      /** Omitted if the service does not exist. */
       wanted: z.number().int().optional(),
       traffic: trafficSchema.optional(),
       instances: z.array(z.object({ index: z.number().int(), ...trafficShape })).optional(),
     }),
   ),
-  /** Of all edge hosts together. Absent: none of them tells. */
+  /** Total across all edge hosts. Omitted if none reports traffic. */
   traffic: trafficSchema.optional(),
-  /** Absent: it needs none. */
+  /** Omitted if the route needs no certificate. */
   certificate: routeCertificateViewSchema.optional(),
-  /** Why clients get no answer, or some of them. */
+  /** Why some or all requests are failing. */
   problem: z.string().optional(),
   /** Set if its instances are on hosts that are down, or do not accept connections. */
   isDown: z.boolean().optional(),
@@ -84,7 +84,7 @@ const routeViewSchema = z.object({
 export type RouteView = Readonly<z.infer<typeof routeViewSchema>>;
 
 const edgeViewSchema = z.object({
-  /** A host without `address` is away. */
+  /** A host without `address` is offline. */
   hosts: z.array(
     z.object({
       cellId: cellIdSchema,
@@ -95,12 +95,12 @@ const edgeViewSchema = z.object({
       gaps: z.array(edgeGapSchema).optional(),
     }),
   ),
-  /** `true`: nobody has chosen hosts, so they are the servers. */
+  /** True if no edge hosts are configured, so the servers are used. */
   areServers: z.boolean(),
   proxyFrom: z.array(z.string()),
-  /** They stand in front of an old proxy, which sees every client come from `source`. */
+  /** Set if the edge hosts sit in front of an existing proxy, which sees all clients as coming from `source`. */
   front: frontSchema.extend({ source: z.string() }).optional(),
-  /** Instances see requests come from these addresses. */
+  /** The source addresses of proxied requests, as seen by instances. */
   trust: z.array(z.string()),
   /** Why there is no edge host. */
   problem: z.string().optional(),
@@ -110,7 +110,7 @@ export type EdgeView = Readonly<z.infer<typeof edgeViewSchema>>;
 const listSchema = z.object({
   rows: z.array(routeViewSchema),
   edge: edgeViewSchema,
-  /** Of the state that it shows. Absent: the server is older, and knows no `since`. */
+  /** The state revision of this response. Omitted by older servers, which do not support `since`. */
   revision: z.number().optional(),
 });
 export type RouteList = Readonly<z.infer<typeof listSchema>>;

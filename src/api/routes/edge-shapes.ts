@@ -1,4 +1,4 @@
-/** What servers tell an edge host, and what it tells them about its clients. */
+/** The configuration that servers send to edge hosts, and the traffic reports that they get back. */
 
 import { z } from 'zod';
 import { networkRangeSchema } from '../../model/ip.ts';
@@ -12,14 +12,14 @@ import {
 } from '../../model/route.ts';
 
 const listedRouteSchema = routeSpecSchema.extend({
-  /** The true weights of the targets: see `closedForOlder`. */
+  /** The actual target weights. See `closedForOlder`. */
   weights: z.array(z.number().int().min(0).max(256)).optional(),
 });
 type ListedRoute = Readonly<z.infer<typeof listedRouteSchema>>;
 
 /**
- * A host of an older release drops the fields that it does not know, such as the login. It also drops `weights`, sees no
- * target with a share, and closes the route. That holds whatever the server believes about the host's release.
+ * Makes a route fail closed on older hosts, which drop unknown fields such as forward auth. They also drop `weights`,
+ * so they see only zero weights and close the route, whichever release the server thinks they run.
  */
 export const closedForOlder = (route: RouteSpec): ListedRoute =>
   hasLaterFields(route)
@@ -35,18 +35,18 @@ export const reopened = ({ weights, ...route }: ListedRoute): RouteSpec => ({
   targets: route.targets.map((one, at) => ({ ...one, weight: weights?.[at] ?? one.weight })),
 });
 
-/** Always whole. The list of services has the addresses and instances of the targets. */
+/** Always sent in full. Target addresses and instances come from the service list. */
 export const edgeListSchema = z.object({
-  /** Empty for a host that is no edge host. */
+  /** Empty unless the recipient is an edge host. */
   routes: z.array(listedRouteSchema),
-  /** Without their keys. The host asks for each one whose `serial` it does not have. */
+  /** Excludes private keys. The host requests each certificate whose `serial` it does not have. */
   certificates: z.array(z.object({ name: z.string(), hosts: z.array(routeHostSchema), serial: z.string() })),
-  /** Of the key of the ACME account. With it, every edge host can answer every challenge. */
+  /** Thumbprint of the ACME account key, which lets any edge host answer any challenge. */
   acmeThumbprint: z
     .string()
     .regex(/^[\w-]{43}$/)
     .optional(),
-  /** The names whose certificates Skep orders by ACME. Absent: the server is older. */
+  /** Hostnames whose certificates Skep orders through ACME. Omitted by older servers. */
   acmeHosts: z.array(routeHostSchema).optional(),
   /** Load balancers in front of the edge hosts. Their connections begin with the PROXY protocol. */
   proxyFrom: z.array(networkRangeSchema),
@@ -58,13 +58,13 @@ export type EdgeList = Readonly<z.infer<typeof edgeListSchema>>;
 export const needsProxy = ({ routes, front }: EdgeList): boolean => routes.length > 0 || front !== undefined;
 
 export const trafficShape = {
-  /** Requests a second in the last seconds. For TCP, new connections. */
+  /** Requests per second over the last few seconds. For TCP, new connections per second. */
   rate: z.number().min(0),
-  /** Of these, the ones that got a status of 5xx or found no instance. */
+  /** Requests per second that returned 5xx or found no instance. */
   errorRate: z.number().min(0),
-  /** Mean time until an answer begins. */
+  /** Mean time to the start of the response. */
   latencyMs: z.number().min(0),
-  /** Requests that are open now, with those that wait for an instance. */
+  /** In-flight requests, including those waiting for an instance. */
   open: z.number().int().min(0),
 };
 
@@ -80,22 +80,25 @@ export const edgeTrafficSchema = z.array(
 );
 export type EdgeTraffic = Readonly<z.infer<typeof edgeTrafficSchema>>;
 
-/** A part of its list that an edge host does not serve. Without `route`, `port` and `certificate` it is the whole list. */
+/**
+ * A part of its configuration that an edge host is not serving. Without `route`, `port` or `certificate`, applies to
+ * all of it.
+ */
 export const edgeGapSchema = z.object({
   route: z.string().max(600).optional(),
   port: z.number().int().optional(),
   certificate: z.string().max(253).optional(),
   reason: z.string().max(500),
-  /** `true`: nothing has failed, and the host is still at it. */
+  /** True if the host is still applying the change and nothing has failed. */
   isUnderWay: z.boolean().optional(),
 });
 export type EdgeGap = Readonly<z.infer<typeof edgeGapSchema>>;
-/** The gaps of certificates come last, in the order of the list. Those beyond this number are left out. */
+/** The maximum number of gaps reported. Certificate gaps come last, in list order. */
 export const edgeGapsMax = 500;
 
 export const notShownYet = (name: string): string => `HAProxy has not loaded certificate ${name} yet`;
 
-/** Names a list. `epoch` is the time of the last restore, after which revisions began again. */
+/** Identifies a version of the list. `epoch` is the time of the last restore, which resets revisions. */
 const markSchema = z.object({ epoch: z.number(), revision: z.number(), digest: z.string().max(64) });
 export type ListMark = Readonly<z.infer<typeof markSchema>>;
 
@@ -119,7 +122,7 @@ export const trafficMessageSchema = z.object({
   rows: edgeTrafficSchema,
   /** Why the proxy does not work. */
   problem: z.string().max(500).optional(),
-  /** Of the list that it holds. Absent: the host has release 0.1.0. */
+  /** Gaps in the list being served. Omitted by 0.1.0 hosts. */
   gaps: z.array(edgeGapSchema).max(edgeGapsMax).optional(),
 });
 export type TrafficMessage = Readonly<z.infer<typeof trafficMessageSchema>>;

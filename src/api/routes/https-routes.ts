@@ -1,4 +1,4 @@
-/** Routes for the certificates that clients see. No answer has a key. */
+/** Routes for client-facing TLS certificates. Responses never include private keys. */
 
 import { z } from 'zod';
 import { ipAddressSchema } from '../../model/ip.ts';
@@ -42,7 +42,7 @@ export const httpsRoutes = {
       hosts: z.array(z.string()),
       notAfter: z.number(),
       lacksIssuer: z.boolean(),
-      /** With `imported`: the hosts that keep the certificate that they have. */
+      /** With `imported`, the hostnames that keep their existing certificate. */
       kept: z.array(z.string()).optional(),
     }),
   },

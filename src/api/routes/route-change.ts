@@ -1,4 +1,4 @@
-/** What a route is after a change, and what speaks against it. */
+/** Applies a change to a route and validates the result. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { hashKindOf, isTooSlow } from '../../model/password-hash.ts';
@@ -39,7 +39,7 @@ export function changedRoute(
       'remove some first',
     );
   refuseUseless(route);
-  // An earlier release stored larger ones, and their other settings must still change.
+  // Earlier releases allowed larger headers, and those routes must remain editable.
   if (before === undefined || headerBytes(route) > headerBytes(before)) refuseLargeHeaders(route);
   return route;
 }
@@ -86,7 +86,7 @@ function targetsOf(
   );
 }
 
-/** The headers stay when the service changes. Otherwise clients could send them from then on. */
+/** Keeps the auth headers when the service changes, because clients could otherwise spoof them. */
 function loginOf(
   before: RouteSpec['forwardAuth'],
   given: RouteChange['forwardAuth'],
@@ -178,7 +178,7 @@ const onlyHttp = {
   forwardAuth: 'forward auth',
 } as const;
 
-/** A setting without effect would look like protection. */
+/** Rejects settings that would have no effect, because they could be mistaken for protection. */
 export function refuseUseless(route: RouteSpec): void {
   const name = routeName(route);
   if (route.endsTls === true && (route.protocol === 'http' || route.host === undefined))

@@ -1,4 +1,4 @@
-/** Routes in words, for commands, the terminal UI and the event log. */
+/** Describes routes for the CLI, the terminal UI and the event log. */
 import { withPort } from '../../model/address.ts';
 import { barePath, type ForwardAuth, imagePort, type RouteSpec, routeName } from '../../model/route.ts';
 import type { EdgeView, RouteView, Traffic } from './edge-routes.ts';
@@ -16,7 +16,7 @@ export function targetsText({ targets }: { readonly targets: readonly Target[] }
   return targets.map((one) => place(one) + (targets.length > 1 ? share(one) : '')).join(', ');
 }
 
-/** Reads `LRP[:PORT][=WEIGHT]`. Undefined: it is something else. */
+/** Parses `LRP[:PORT][=WEIGHT]`. Returns undefined for invalid input. */
 export function parseRouteTarget(text: string): { guid: string; port?: number; weight?: number } | undefined {
   const [, guid, port, weight] = /^([\w-]+)(?::([1-9]\d*))?(?:=(\d+)%?)?$/.exec(text) ?? [];
   if (guid === undefined || Number(port) > 65_535 || Number(weight) > 256) return undefined;
@@ -27,14 +27,14 @@ export function parseRouteTarget(text: string): { guid: string; port?: number; w
   };
 }
 
-/** Of the targets that get requests. */
+/** Ready and desired instance counts across the targets that receive requests. */
 export function readyText({ targets }: Pick<RouteView, 'targets'>): string {
   const sum = (field: 'ready' | 'wanted'): number =>
     targets.reduce((all, one) => all + (one.weight > 0 ? (one[field] ?? 0) : 0), 0);
   return `${sum('ready')}/${sum('wanted')}`;
 }
 
-/** What differs from a plain route. */
+/** Describes a route's non-default settings. */
 export function settingsOf(route: Omit<RouteSpec, 'users'> & Pick<RouteView, 'users'>): string[] {
   const headers = (of: string, list: RouteSpec['requestHeaders'] = []): string[] =>
     list.map(({ name, value }) => `${value === '' ? 'removes' : 'sets'} ${of} header ${name}`);
@@ -92,7 +92,7 @@ export interface Part extends Counted {
   readonly ready?: string;
 }
 
-/** Each target, and below it the instances that are counted. */
+/** One row per target, followed by any per-instance metrics. */
 export const partsOf = ({ targets }: RouteView): Part[] =>
   targets.flatMap(({ guid, port, weight, ready, wanted, traffic, instances = [] }) => [
     {
@@ -129,17 +129,17 @@ export const edgeProblems = ({ hosts, problem }: EdgeView): string[] => [
   ...hosts.flatMap((host) => (host.problem === undefined ? [] : `edge host ${host.cellId}: ${host.problem}`)),
 ];
 
-/** For a command line, where the shell would expand a wildcard. */
+/** Quotes a wildcard name so that the shell does not expand it. */
 export const typedName = (name: string): string => (name.includes('*') ? `'${name}'` : name);
 
-/** Its last day, or why it has none. */
+/** The certificate's expiry date, or its state if it is not valid. */
 export function certificateCell({ certificate }: RouteView): string {
   if (certificate === undefined) return '';
   const { state, notAfter = 0 } = certificate;
   return state === 'valid' || state === 'expiring' ? new Date(notAfter).toISOString().slice(0, 10) : state;
 }
 
-/** What keeps clients out. */
+/** Describes the problem that blocks the route's clients, if any. */
 export function routeProblemText({ problem, certificate }: RouteView): string | undefined {
   if (problem !== undefined) return problem;
   if (certificate?.state === 'expired') return 'its certificate has expired';
@@ -154,8 +154,8 @@ function allowedText(ranges: readonly string[]): string {
 }
 
 /**
- * Warns of the routes that close without these LRPs.
- * @param gone the LRPs that stop or are removed. Routes that lead only to them are down anyway
+ * Warns about routes that would deny all requests without these LRPs.
+ * @param gone the LRPs being stopped or removed. Routes that target only those are down anyway
  */
 export const lostLoginTexts = (
   routes: readonly Pick<RouteSpec, 'host' | 'path' | 'listen' | 'targets' | 'forwardAuth'>[],

@@ -30,7 +30,7 @@ const ofWeek: Fields = {
 };
 
 test.each(Object.entries(ofMonth))(
-  'the days %s with each weekday follow the rule of crontab(5)',
+  'combines day of month %s with each weekday field as crontab(5) does',
   (day, hasDay) => {
     for (const [weekday, hasWeekday] of Object.entries(ofWeek)) {
       const text = `0 3 ${day} * ${weekday}`;
@@ -55,13 +55,13 @@ test.each([
   ['0 3 */1 * */1', '0 3 */1 * */1'],
 ])('%s is stored as %s', (given, schedule) => expect(stored(given).schedule).toBe(schedule));
 
-test('CRON_TZ names the zone', () => {
+test('CRON_TZ sets the time zone', () => {
   expect(stored('CRON_TZ=Asia/Tokyo 0 3 * * *')).toEqual({ schedule: '0 3 * * *', timeZone: 'Asia/Tokyo' });
 });
 
-test('a sixth field is named', () => expect(() => runs('0 0 4 * * *')).toThrow('but got six'));
+test('reports a sixth cron field', () => expect(() => runs('0 0 4 * * *')).toThrow('but got six'));
 
-test('a list of hours runs once in the hour that comes twice', () => {
+test('a list of hours runs once during the repeated daylight saving hour', () => {
   const times = runs('30 2,14 * * *', 'Europe/Berlin', Date.parse('2027-10-30T20:00Z'));
   expect(times.slice(0, 2)).toEqual([Date.parse('2027-10-31T00:30Z'), Date.parse('2027-10-31T13:30Z')]);
 });

@@ -1,17 +1,17 @@
-/** Reads the times of jobs and of backups. */
+/** Parses job and backup schedules. */
 import { Cron } from 'croner';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { resolveZone } from './time-zone.ts';
 
 export interface Calendar {
-  /** Five fields of cron, or words such as `daily 02:30`. */
+  /** A five-field cron expression, or a phrase such as `daily 02:30`. */
   readonly schedule: string;
   readonly timeZone: string;
 }
 
 const days = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday'];
 
-/** Other programs' words, and ours for the same times. */
+/** Maps aliases from other schedulers to Skep's equivalents. */
 const otherWords = new Map([
   ['@midnight', '@daily'],
   ['every 1d', '@daily'],
@@ -19,7 +19,7 @@ const otherWords = new Map([
   ['@annually', '0 0 1 1 *'],
 ]);
 
-/** The same times in words that every release reads, so that an older leader runs them too. */
+/** Normalizes a schedule to syntax that every release understands, so that an older leader can run it. */
 export function inUsualWords({ schedule, timeZone }: Calendar): Calendar {
   const [, zone = timeZone, rest = schedule] = /^\s*(?:CRON_)?TZ=(\S+)\s+(.+)$/.exec(schedule) ?? [];
   const text = rest
@@ -29,8 +29,8 @@ export function inUsualWords({ schedule, timeZone }: Calendar): Calendar {
 }
 
 /**
- * In Debian's cron a day must fit both day fields when one begins with a star. In a stored text, one field is enough
- * unless the other is a plain star. Returns a text for each meaning, or undefined when they are the same.
+ * In Debian's cron, a date must match both day fields if either starts with `*`. In a stored schedule, either field is
+ * enough unless the other is a plain `*`. Returns an expression for each interpretation, or undefined if they agree.
  */
 export function twoMeanings(schedule: string): { asInCron: string; asStored: string } | undefined {
   const fields = schedule.trim().split(/\s+/);
@@ -44,14 +44,14 @@ export function twoMeanings(schedule: string): { asInCron: string; asStored: str
   };
 }
 
-/** New times get the meaning of Debian's cron. The stored text keeps its own, also when a file repeats it. */
+/** New schedules use Debian cron semantics. A stored schedule keeps its meaning, even if a file specifies it again. */
 export function calendarToStore(given: Calendar, stored: Calendar | undefined): Calendar {
   const { schedule, timeZone } = inUsualWords(given);
   if (schedule === stored?.schedule) return { schedule, timeZone };
   return { schedule: twoMeanings(schedule)?.asInCron ?? schedule, timeZone };
 }
 
-/** Words become cron. Anything else is left for the library to judge. */
+/** Converts phrases to cron expressions. Anything else is passed on for the library to validate. */
 function patternOf(schedule: string): string {
   const text = schedule.trim().toLowerCase();
   if (text === '@daily') return '0 0 * * *';
@@ -77,7 +77,7 @@ export function nextRun({ schedule, timeZone }: Calendar, after: number): number
     ? ': expected five cron fields, but got six. If the first field is seconds, remove it'
     : '';
   try {
-    // The library would also take seconds, and a date.
+    // Require five fields, because the library also accepts seconds and dates.
     if (/^[^\s:]+(\s+[^\s:]+){4}$/.test(pattern)) {
       // As in cron, `30 2,14 * * *` runs once when 02:30 comes twice.
       const next = new Cron(pattern, { timezone: timeZone, fixedTimeRule: 'no-wildcard' }).nextRun(
@@ -95,7 +95,9 @@ export function nextRun({ schedule, timeZone }: Calendar, after: number): number
   });
 }
 
-/** The last time in (`after`, `until`]. It looks back in growing steps, so a gap of years costs little. */
+/**
+ * Returns the last run in (`after`, `until`]. Searches backwards in doubling steps, so even a gap of years is cheap.
+ */
 export function lastRun(calendar: Calendar, after: number, until: number): number | undefined {
   for (let spanMs = 60_000; ; spanMs *= 2) {
     const from = Math.max(after, until - spanMs);

@@ -1,4 +1,4 @@
-/** Routes for schedules. A job inside an instance needs the right `console` to be stored, resumed or run. */
+/** Routes for schedules. Saving, resuming or running a job inside an instance requires the `console` right. */
 import { z } from 'zod';
 import { taskGuidSchema } from '../../model/ids.ts';
 import { runSchema, scheduleNameSchema, scheduleSchema, scheduleSpecSchema } from '../../model/schedule.ts';
@@ -7,15 +7,15 @@ import { paths } from '../paths.ts';
 const runViewSchema = runSchema.extend({
   /** `waiting`: its task has not started. */
   state: z.enum(['waiting', 'running', 'succeeded', 'failed', 'missed', 'cancelled']),
-  /** `true`: the log of `task` is still kept. */
+  /** True if the log of `task` is still available. */
   hasLog: z.boolean(),
 });
 export type RunView = z.infer<typeof runViewSchema>;
 
 const scheduleViewSchema = scheduleSchema.omit({ v: true }).extend({
-  /** The newest first. */
+  /** Newest first. */
   runs: z.array(runViewSchema),
-  /** Its next slots. The first one is in the past while it waits. None while it is paused. */
+  /** Upcoming run times. The first is in the past if that run is waiting to start. Empty while paused. */
   next: z.array(z.number()),
   /** Why its next run cannot start. */
   obstacle: z.string().optional(),

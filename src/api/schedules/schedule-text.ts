@@ -9,7 +9,7 @@ import type { RunView, ScheduleView } from './schedule-routes.ts';
 
 const formats = new Map<string, Intl.DateTimeFormat>();
 
-/** `2027-10-31 02:30`, on the clocks of a time zone. */
+/** Formats a time in the given zone, as in `2027-10-31 02:30`. */
 export function timeIn(timeZone: string, at: number): string {
   const format =
     formats.get(timeZone) ??
@@ -43,7 +43,7 @@ export const rulesText = ({ startWithinMs, timeLimitMs, overlap }: Omit<Schedule
 export const scheduleText = (spec: ScheduleSpec): string =>
   `${spec.cron} (${spec.timeZone}), ${placeText(spec.job)}`;
 
-/** `the run of 2027-10-31 02:30 UTC failed: …` */
+/** `the run at 2027-10-31 02:30 UTC failed: …` */
 export function runText(timeZone: string, run: Run): string {
   const [what, was] = run.until === undefined ? ['run at', 'was'] : ['runs from', 'were'];
   const end = run.result === 'missed' || run.result === 'cancelled' ? `${was} ${run.result}` : run.result;
@@ -58,7 +58,7 @@ export function nextText({ next: [at], timeZone }: ScheduleView): string {
 export const resultText = ({ state, by, reason }: RunView): string =>
   `${state}${by === undefined ? '' : ' (manual)'}${reason === undefined ? '' : `: ${reason}`}`;
 
-/** What somebody should know at a glance. */
+/** The schedule's most relevant problem, if any. */
 export function scheduleProblemText(schedule: ScheduleView): string | undefined {
   const bad = lastBadRun(schedule);
   const earlier =
@@ -70,7 +70,10 @@ export function scheduleProblemText(schedule: ScheduleView): string | undefined 
 export const newestLog = ({ runs }: ScheduleView): string | undefined =>
   runs.find(({ hasLog }) => hasLog)?.task;
 
-/** For a command that stops the instance of this task. Undefined: it is no open job inside an instance. */
+/**
+ * The warning for a command that stops this task's instance. Undefined unless the task is an unfinished job inside an
+ * instance.
+ */
 export function endedJobText(task: Task): string | undefined {
   const { guid, schedule = guid, inside } = task;
   if (inside === undefined || !isOpenTask(task)) return undefined;

@@ -1,9 +1,9 @@
-/** Checks the names of time zones that people type. */
+/** Validates user-entered time zone names. */
 import { SkepError } from '../../base/core/errors.ts';
 
 const hint = 'for example UTC or Europe/Berlin';
 
-/** These have one usual meaning. Of the others, BST is Bangladesh and AST is Alaska. */
+/** Abbreviations with one common meaning. Others mislead: BST resolves to Bangladesh and AST to Alaska. */
 const clearAbbreviations = /^(UTC|UCT|GMT|[WCME]ET|[EMPHJ]ST|PRC|RO[CK])$/i;
 
 /** The full name of a zone. Throws `InvalidRequest`. */
@@ -18,7 +18,7 @@ export function resolveZone(timeZone: string, field = 'timeZone'): string {
 export const isUnclearZone = (timeZone: string): boolean =>
   /^[a-z]{3}$/i.test(timeZone) && !clearAbbreviations.test(timeZone);
 
-/** The stored zone stays allowed, so that its owner can change other settings. */
+/** Rejects ambiguous abbreviations. The stored zone remains valid, so that other settings can still be changed. */
 export function refuseUnclearZone(timeZone: string, stored: string | undefined, field = 'timeZone'): void {
   const name = resolveZone(timeZone, field);
   if (timeZone === stored || !isUnclearZone(timeZone)) return;

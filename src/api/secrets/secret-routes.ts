@@ -1,4 +1,4 @@
-/** Routes for secrets and files. No answer holds the value of a secret. */
+/** Routes for secrets and files. Responses never include secret values. */
 import { z } from 'zod';
 import {
   secretKindSchema,
@@ -9,22 +9,22 @@ import {
 import { paths } from '../paths.ts';
 
 const userViewSchema = z.object({
-  /** The name of the LRP or task. */
+  /** The name of the service or task. */
   guid: z.string(),
-  /** The versions that it runs, or may return to. Empty: always the newest. */
+  /** The versions that it uses or may roll back to. Empty if it always uses the latest. */
   versions: z.array(z.number().int()),
   /**
-   * `current`, `signal` (cells rewrite its file), `due` (its update begins now), `queued` (after the update that goes
-   * on), `updating`, `behind` (it keeps an older version until an operator acts) or `task`.
+   * `current`, `signal` (hosts rewrite its file), `due` (its update is about to start), `queued` (waiting for the
+   * current update), `updating`, `behind` (on an older version until an operator acts) or `task`.
    */
   state: z.enum(['current', 'signal', 'due', 'queued', 'updating', 'behind', 'task']),
-  /** `true`: `guid` names a schedule, whose tasks need it. Its state is `task`. */
+  /** True if `guid` is a schedule whose tasks use the secret. Its state is `task`. */
   isSchedule: z.boolean().optional(),
   /** The id of the update, while it is `updating`. */
   update: z.string().optional(),
   /** Why it is `behind`, is `queued` without an update, or got no signal for the newest version. */
   why: z.string().optional(),
-  /** What a new version cannot change, such as the password in the data of a database. */
+  /** Warns about what a new version cannot change, such as a password already stored in a database. */
   warning: z.string().optional(),
 });
 export type SecretUserView = z.infer<typeof userViewSchema>;
@@ -32,9 +32,9 @@ export type SecretUserView = z.infer<typeof userViewSchema>;
 const secretViewSchema = z.object({
   kind: secretKindSchema,
   name: z.string(),
-  /** The newest first. */
+  /** Newest first. */
   versions: z.tuple([versionFactsSchema], versionFactsSchema),
-  /** The LRPs and tasks that need it now. */
+  /** The services and tasks that currently use it. */
   users: z.array(userViewSchema),
 });
 export type SecretView = z.infer<typeof secretViewSchema>;

@@ -1,11 +1,11 @@
-/** Who uses a secret or file, in words. The CLI and the terminal UI show the same. */
+/** Describes the users of a secret or file, for the CLI and the terminal UI. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { SecretId } from '../../model/secret-use.ts';
 import type { SecretUserView, SecretView } from './secret-routes.ts';
 
-/** `web`, `db (keeps version 2)`. */
+/** For example, `web` or `db (still on version 2)`. */
 export function userText({ isSchedule, guid, state, versions, why }: SecretUserView): string {
   switch (state) {
     case 'current':
@@ -24,7 +24,7 @@ export function userText({ isSchedule, guid, state, versions, why }: SecretUserV
   }
 }
 
-/** Why an LRP is behind, and what helps. */
+/** Explains why an LRP is on an older version, and how to update it. */
 export const behindLines = ({ kind, name }: SecretId, { guid, versions, why }: SecretUserView): string[] => [
   `${guid} is still on version ${versions[0]}, because ${why}`,
   `To use the latest version: skep update ${guid} --${kind} ${name}`,
@@ -36,13 +36,13 @@ export function usersOfVersion({ users, versions: [newest] }: SecretView, number
     .map((user) => (user.state === 'signal' || user.state === 'task' ? userText(user) : user.guid));
 }
 
-/** `3 (as 1)`: version 3 has the value of version 1. */
+/** `3 (same as 1)` means that version 3 reuses the value of version 1. */
 export const versionText = ({ number, from }: SecretView['versions'][0]): string =>
   from === undefined ? `${number}` : `${number} (same as ${from})`;
 
 const namedMax = 5;
 
-/** Why it cannot be removed. Undefined: it can. */
+/** Returns the error that prevents removal, or undefined if the secret or file is unused. */
 export function inUse({ kind, name, users }: SecretView): SkepError | undefined {
   const [first] = users;
   if (first === undefined) return undefined;

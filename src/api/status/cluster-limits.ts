@@ -1,4 +1,4 @@
-/** How much of each kind a cluster takes. A limit only refuses more: what exists stays and can be changed. */
+/** Cluster-wide resource limits. They block only additions; existing resources stay and can be changed. */
 import { SkepError } from '../../base/core/errors.ts';
 
 export const clusterLimits = {
@@ -8,7 +8,7 @@ export const clusterLimits = {
   certificate: { max: 10_000, list: 'skep https ls', remove: 'skep https rm NAME' },
 } as const;
 
-/** Requests at the same moment do not see each other, so together they may pass a limit by a few. */
+/** Concurrent requests are checked independently, so they may slightly exceed a limit. */
 export function refusePastLimit(kind: keyof typeof clusterLimits, stored: number, added: number): void {
   const { max, list, remove } = clusterLimits[kind];
   if (added === 0 || stored + added <= max) return;

@@ -12,7 +12,7 @@ const cutOff = servers.map((one) =>
 );
 const noQuorum = 'no quorum: changes are blocked';
 
-test('servers that are well have no problem', () => {
+test('reports no problems for healthy servers', () => {
   expect(serverProblems(well)).toEqual([]);
 });
 
@@ -50,13 +50,13 @@ test.each<[what: string, change: Partial<ServerFacts>, first: string, said: stri
     'server health is unknown',
     'server health is unknown: no answer',
   ],
-])('tells of %s', (_name, change, first, said) => {
+])('reports %s', (_name, change, first, said) => {
   const problems = serverProblems({ ...well, ...change });
   expect(problemLines(problems)).toEqual([expect.stringContaining(said)]);
   expect(firstLine(problems, ['well']).items.map(({ text }) => text)).toEqual([first]);
 });
 
-test('a silent server keeps its name and its start when the majority is lost too', () => {
+test("an unresponsive server's problem keeps its subject and start time when quorum is also lost", () => {
   for (const lost of [silent('b'), silent('b', 'c')]) {
     expect(serverProblems({ ...well, servers: lost, silentSince: { b: 7 } })).toContainEqual(
       expect.objectContaining({ code: 'server.silent', subject: 'b', since: 7 }),

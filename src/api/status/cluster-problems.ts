@@ -1,6 +1,6 @@
 /**
- * The problems of servers, container engines and records. They need no more than every release puts into its answers,
- * so `skep doctor` also finds them when the server is too old to send a list.
+ * Detects server, container engine and record problems. Uses only fields that every release returns, so `skep doctor`
+ * works with servers too old to send a problem list.
  */
 
 import { lookAt, wayText } from '../../base/core/advice.ts';
@@ -17,21 +17,21 @@ export interface ServerState extends LinkedServer {
 }
 
 export interface ServerFacts {
-  /** The server that answers. */
+  /** The responding server. */
   readonly server: string;
-  /** Why its copy of the state may be old. '' when it is current. */
+  /** Why its copy of the state may be stale. Empty if it is current. */
   readonly stale: string;
   readonly hasLeader: boolean;
-  /** Empty when nobody knows which of them answer. */
+  /** Empty if server health is unknown. */
   readonly servers: readonly ServerState[];
-  /** Why nobody knows that. '' with an etcd of your own, which Skep does not judge. */
+  /** Why server health is unknown. Empty for an external etcd, which Skep does not assess. */
   readonly untold?: string;
-  /** The server that a majority names as the leader of the store. */
+  /** The server that a quorum reports as the etcd leader. */
   readonly followed?: string | undefined;
   readonly silentSince?: Readonly<Record<string, number>> | undefined;
 }
 
-/** `spare`: how many more voters may be lost. Below 0 the majority is lost. */
+/** `spare` is how many more voters can fail. A negative value means that quorum is lost. */
 export function votesOf(servers: readonly ServerState[]) {
   const voters = servers.filter(({ health }) => health !== 'learner');
   const lost = voters.filter(({ health }) => health === 'unknown');
@@ -107,7 +107,7 @@ function quorumProblems({ servers, followed, silentSince }: ServerFacts): FoundP
     },
   );
   if (spare >= 0 || voters === 0) return silent;
-  // The leader's own vote is late, so nobody can say which of the servers are at fault.
+  // The leader itself is slow to respond, so it is unclear which servers are at fault.
   if (followed !== undefined) {
     const text = `the leader ${followed} is responding slowly or not at all, so changes may be slow or fail`;
     const hint = `check the load and network on ${followed}`;
@@ -121,7 +121,7 @@ function quorumProblems({ servers, followed, silentSince }: ServerFacts): FoundP
   };
   return [
     problem('quorum.lost', { short: 'no quorum: changes are blocked', ...sentence }),
-    // No server can be removed without a majority.
+    // Servers cannot be removed without quorum.
     ...silent.map((one) => ({
       ...one,
       hint: sentence.hint,
@@ -183,7 +183,7 @@ export interface CellEngine {
   readonly engine: { readonly ok: boolean; readonly name?: string; readonly reason?: string | undefined };
 }
 
-/** @param cells all that are present */
+/** @param cells all online cells */
 export function engineProblems(cells: readonly CellEngine[]): FoundProblem[] {
   if (cells.length === 0) {
     const [text, hint] = [

@@ -1,18 +1,18 @@
-/** The results of the doctor, the metrics of the store, and the list of backups. */
+/** Schemas for doctor results, etcd metrics and the backup list. */
 import { z } from 'zod';
 
 export const storeMetricsSchema = z.object({
-  /** The server that answers. `own` is about its own member. */
+  /** The responding server. `own` describes its etcd member. */
   server: z.string(),
-  /** Absent with an etcd of your own, and when the member does not answer. `problem` says why. */
+  /** Omitted for an external etcd, or if the member does not respond. `problem` gives the reason. */
   own: z
     .object({
       version: z.string(),
       dbBytes: z.number(),
-      /** How much of it is used. A defragmentation frees the rest. */
+      /** Bytes in use. Defragmentation reclaims the rest. */
       dbBytesInUse: z.number(),
       quotaBytes: z.number(),
-      /** 99 of 100 writes took at most this time since the start, in ms. Absent: too few writes. */
+      /** 99th percentile write latency since startup, in ms. Omitted if there were too few writes. */
       fsyncP99Ms: z.number().optional(),
       commitP99Ms: z.number().optional(),
       /** `NOSPACE` or `CORRUPT`. */
@@ -20,7 +20,7 @@ export const storeMetricsSchema = z.object({
     })
     .optional(),
   problem: z.string(),
-  /** Every member that answers. */
+  /** All responding members. */
   members: z.array(z.object({ server: z.string(), dbBytes: z.number() })),
 });
 export type StoreMetrics = z.infer<typeof storeMetricsSchema>;
@@ -38,13 +38,13 @@ export const backupViewSchema = z.object({
   version: z.string().optional(),
   /** Why it cannot be restored. '' when nothing is wrong. */
   problem: z.string(),
-  /** Only for a backup that was just saved. `true`: it holds secrets, and no passphrase opens them. */
+  /** Set only for a newly saved backup. True if it contains secrets that no passphrase can unlock. */
   needsServerKey: z.boolean().optional(),
 });
 export type BackupView = z.infer<typeof backupViewSchema>;
 
 const checkSchema = z.object({
-  /** A name for programs that does not change, such as `docker.live-restore`. */
+  /** A stable, machine-readable ID, such as `docker.live-restore`. */
   id: z.string(),
   /** `unknown`: it could not be checked, and `value` says why. */
   verdict: z.enum(['ok', 'warn', 'bad', 'unknown']),
@@ -56,7 +56,7 @@ const checkSchema = z.object({
 export type Check = Readonly<z.infer<typeof checkSchema>>;
 export type CheckLevel = Check['verdict'];
 
-/** What a server finds about its host, its etcd, its backups and its connections to the other servers. */
+/** A server's checks of its host, etcd, backups and connections to other servers. */
 export const doctorSchema = z.object({
   server: z.string(),
   version: z.string(),
@@ -66,7 +66,7 @@ export const doctorSchema = z.object({
 });
 export type Doctor = z.infer<typeof doctorSchema>;
 
-/** What a cell finds about its host. The one frame of a `doctor` stream. */
+/** A cell's checks of its host, sent as the single frame of a `doctor` stream. */
 export const cellDoctorSchema = z.object({ cellId: z.string(), checks: z.array(checkSchema) });
 export type CellDoctor = z.infer<typeof cellDoctorSchema>;
 
@@ -75,7 +75,7 @@ export function check(id: string, verdict: CheckLevel, value: string, remedy?: s
   return { id, verdict, value, ...(verdict === 'ok' || remedy === undefined ? {} : { remedy }) };
 }
 
-/** Compares a figure with two limits. Above the first it is a warning, above the second it is bad. */
+/** Grades a value against upper limits for `warn` and `bad`. */
 export function atMost(figure: number, limits: { readonly warn: number; readonly bad: number }): CheckLevel {
   if (figure > limits.bad) return 'bad';
   return figure > limits.warn ? 'warn' : 'ok';

@@ -15,7 +15,7 @@ test.each([
   ['running on host-a', 'running on host-a'],
 ])('%s', (message, text) => expect(briefly(message)).toBe(text));
 
-test('the line that the cell has chosen counts, also when another one came later', () => {
+test('prefers the output line chosen by the cell to a later one', () => {
   const message = 'Exited with status 3; last output: cannot open /etc/mailer.conf | mailer 3.2';
   const event = { type: 'instance.crashed', message } as const;
   const cause = { code: 'exited', status: 3 };

@@ -1,4 +1,4 @@
-/** What an event says, for one line: the cause first, and of the last output the line that says why. */
+/** Summarizes an event in one line: the cause, then the most relevant line of output. */
 import { crashCauseSchema, saysOutput } from '../../model/crash-cause.ts';
 import type { ClusterEvent } from '../../model/event.ts';
 import { lastWords } from '../../model/last-words.ts';
@@ -22,7 +22,7 @@ export function eventText({
   });
 }
 
-/** The same of a message alone, as older servers send it. */
+/** Summarizes a message that has no structured cause, as sent by older servers. */
 export const briefly = (message: string): string =>
   message
     .replace(lastOutput, (_all, said: string) => `: ${lastWords(said.split(' | '))}`)

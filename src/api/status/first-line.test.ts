@@ -26,12 +26,12 @@ test('a kind is covered only by codes that exist', () => {
   expect(codes).toEqual(expect.arrayContaining(covering));
 });
 
-test('a narrow line must not hide that the majority is lost', () => {
+test('lists quorum loss first, so that truncation cannot hide it', () => {
   const down = [one('lrp.unhealthy', 'a'), one('lrp.unhealthy', 'b')];
   expect(texts(...down, one('leader.none'), one('quorum.lost'))).toEqual(['quorum.lost', '2 services down']);
 });
 
-test('no leader comes before a lost zone, and that before a record', () => {
+test('orders a missing leader before a lost zone, and that before a corrupt record', () => {
   const found = [one('record.corrupt', 'k'), one('zone.lost', 'b'), one('leader.none')];
   expect(texts(...found)).toEqual(['leader.none', 'zone.lost b', 'record.corrupt k']);
 });
@@ -45,19 +45,19 @@ test('a volume that can be taken over comes before the LRP that waits for it', (
   ]);
 });
 
-test('updates that need somebody mark the list of LRPs', () => {
+test('updates that need attention flag the LRP list', () => {
   const found = [one('update.failed', 'a'), one('update.failed', 'b'), one('update.waiting', 'web')];
   expect(texts(...found)).toEqual(['update.waiting web', '2 updates failed']);
   expect(firstLine(found, []).lists).toEqual({ lrps: 'warn', cells: 'ok', tasks: 'ok' });
 });
 
-test('the list names each problem once, and counts what it has no room for', () => {
+test('deduplicates problems and counts those beyond the list limit', () => {
   const lost = Array.from({ length: listedMax + 20 }, (_, at) => one('cell.lost', `h${at}`));
   expect(problemList([...lost, ...lost])).toHaveLength(listedMax + 1);
   expect(texts(...lost, ...lost)).toEqual([`${listedMax + 20} hosts down`]);
 });
 
-test('the green line of an older server does not stand above its problems', () => {
+test("replaces an older server's healthy headline if it also reports problems", () => {
   const verdict = firstLine([], ['all 2 LRPs run']);
   expect(sentLine({ verdict, problems: [] })).toBe(verdict);
   expect(sentLine({ verdict, problems: ['b is silent'] })).toMatchObject({

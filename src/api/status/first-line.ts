@@ -1,4 +1,4 @@
-/** The first line of `skep status` and of the terminal UI, printed from the list of problems. It decides nothing. */
+/** Renders the headline of `skep status` and the terminal UI from the problem list. Detects no problems itself. */
 
 import { plural } from '../../base/core/text.ts';
 import { countOf, type FoundProblem, lineOf } from './problem.ts';
@@ -23,7 +23,7 @@ function isCovered(one: Problem, all: readonly Problem[]): boolean {
   );
 }
 
-/** By the words of the first line. Kinds with the same words are counted together. */
+/** Groups problems by headline wording, so kinds with the same wording are counted together. */
 function groupsOf<P extends Problem>(problems: readonly P[]): Map<string, P[]> {
   const shown = problems.filter((one) => !isCovered(one, problems)).sort((a, b) => rankOf(a) - rankOf(b));
   return Map.groupBy(shown, wordsOf);
@@ -31,7 +31,7 @@ function groupsOf<P extends Problem>(problems: readonly P[]): Map<string, P[]> {
 
 const notedMax = 3;
 
-/** A problem without a PROBLEM line relies on the first line. Where that only counts several, these notes name them. */
+/** Names problems that have no PROBLEM line and appear in the headline only as a count. */
 export function countedNotes(found: readonly FoundProblem[]): string[] {
   return [...groupsOf(found)].flatMap(([words, group]) => {
     if (new Set(group.map(ownerOf)).size < 2) return [];
@@ -67,7 +67,7 @@ function rootCauses(problems: readonly Problem[]): Cause[] {
   });
 }
 
-/** @param calm what the line says while there is no problem */
+/** @param calm the text to show if there are no problems */
 export function firstLine(problems: readonly Problem[], calm: readonly string[]): Headline {
   const causes = rootCauses(problems).sort((a, b) => a.rank - b.rank);
   const troubles = [...Map.groupBy(causes, ({ words }) => words)].flatMap(([words, group]) =>
@@ -88,7 +88,7 @@ export function firstLine(problems: readonly Problem[], calm: readonly string[])
   };
 }
 
-/** One is named, several are counted. */
+/** Names a single problem, or shows a count for several. */
 function itemOf(words: string, group: readonly Cause[]): Item[] {
   const [first] = group;
   if (first === undefined) return [];
@@ -119,7 +119,7 @@ const levelOf = (items: readonly Item[]): Headline['level'] =>
       ? 'warn'
       : 'ok';
 
-/** The first line of an answer. An older server may send a green one together with problems. */
+/** Returns a response's headline, correcting older servers that send a healthy one alongside problems. */
 export function sentLine({ verdict, problems }: Pick<Status, 'verdict' | 'problems'>): Headline | undefined {
   if (verdict?.level !== 'ok' || problems.length === 0) return verdict;
   const text = `${plural(problems.length, 'problem')}: skep status`;

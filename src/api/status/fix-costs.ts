@@ -4,7 +4,7 @@ import type { Way } from '../../base/core/advice.ts';
 const replacesInstances = 'replaces its instances; some services have downtime';
 const pausesContainers = 'may pause its containers';
 
-/** By the words that the command starts with, and optionally a flag. The first match applies. */
+/** Matched by command prefix and an optional flag. The first match applies. */
 const costs: readonly (readonly [command: string, cost: string, flag?: string])[] = [
   ['alert test', 'sends a test alert'],
   ['backup now', 'may pause containers that use volumes'],

@@ -1,4 +1,4 @@
-/** Whether a stored change of routes or certificates is in force on the edge hosts, and if not, why. */
+/** Checks whether a stored route or certificate change has taken effect on the edge hosts, and if not, why. */
 import { z } from 'zod';
 import {
   edgePortsOf,
@@ -15,25 +15,27 @@ import type { EdgeGap } from '../routes/edge-shapes.ts';
 export const lackSchema = z.object({
   /** A sentence that names the host and the cause. */
   text: z.string(),
-  /** `true`: nothing has failed, and the host is only slow. */
+  /** True if the host is still applying the change and nothing has failed. */
   isUnderWay: z.boolean(),
-  /** What the operator must do, when Skep does not mend it by trying again. */
+  /** What the operator must do if Skep's retries cannot fix the problem. */
   remedy: z.string().optional(),
 });
 export type Lack = Readonly<z.infer<typeof lackSchema>>;
 
 export interface EdgeChange {
-  /** Those that must answer. */
+  /** The routes that must be served. */
   readonly routes?: readonly Served[];
   /** The names of certificates that clients must see. */
   readonly certificates?: readonly string[];
-  /** `true`: something was taken back. An edge host whose agent is away may keep serving it. */
+  /** True if the change revokes something, which an edge host with an offline agent may keep serving. */
   readonly revokes?: boolean;
 }
 
 type Served = Pick<RouteSpec, 'protocol' | 'host' | 'path' | 'listen' | 'https' | 'endsTls'>;
 
-/** Whether the guard of a new route takes requests from another route, which a host without the change lets pass. */
+/**
+ * Whether a new protected route overlaps another route, through which an outdated host would still allow its requests.
+ */
 export const guardsOthers = (route: RouteView, all: readonly RouteView[]): boolean =>
   isGuarded(route) &&
   servingRoute(
@@ -41,7 +43,7 @@ export const guardsOthers = (route: RouteView, all: readonly RouteView[]): boole
     route,
   ) !== undefined;
 
-/** Whether the gap keeps clients from the route. */
+/** Whether the gap makes the route unreachable. */
 export function closes({ route: name, port }: EdgeGap, route: Served): boolean {
   const isAt = (own: number): boolean => port === own || (isWebPort(own) && port === frontPorts[own]);
   return name === routeName(route) || edgePortsOf(route).some(isAt);
@@ -54,7 +56,7 @@ export function edgeLacks({ hosts, problem }: EdgeView, change: EdgeChange): Lac
     const lack = (text: string | undefined, isUnderWay = false): Lack[] => [
       { text: `edge host ${cellId}: ${text}`, isUnderWay },
     ];
-    // A server of release 0.1.0 does not tell a slow host from a broken one.
+    // A 0.1.0 server does not distinguish a slow host from a failed one.
     if (state === undefined) return address !== undefined && why !== undefined ? lack(why, true) : [];
     if (state === 'behind' || state === 'failed') return lack(why, state === 'behind');
     if (state === 'unable') return routes.length > 0 ? lack(why) : [];

@@ -1,16 +1,16 @@
 /**
- * Why an instance is on its cell: the scores of its cell and of the next best ones, as data, as sentences and as a
- * table. Escape the texts before you show them.
+ * Explains an instance's placement with the scores of its cell and the runners-up, as data, sentences and a table.
+ * Escape the text before display.
  */
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
 
-/** The parts of a cell's score, as if the instance were placed now. The lowest sum wins. */
+/** The components of a host's score if the instance were placed now. The lowest sum wins. */
 const termsSchema = z.object({
-  /** How full the cell is with the instance: the mean of memory, disk and container slots. */
+  /** The host's utilization including the instance: the mean of memory, disk and container slots. */
   fill: z.number(),
   starting: z.number(),
-  /** For other instances of the LRP on the cell. */
+  /** Penalty for other instances of the service on the host. */
   locality: z.number(),
   binPack: z.number(),
 });
@@ -18,18 +18,18 @@ const termsSchema = z.object({
 export const placementScoresSchema = z.object({
   /** One sentence. */
   summary: z.string(),
-  /** The placement rules of the LRP, in words. */
+  /** Descriptions of the service's placement rules. */
   rules: z.array(z.string()),
-  /** How many cells there are. `candidates`: how many of them could take the instance. */
+  /** Total number of hosts. `candidates` is how many could run the instance. */
   cells: z.number().int(),
   candidates: z.number().int(),
-  /** The cell of the instance and the best others, the best first. */
+  /** The instance's host and the best alternatives, best first. */
   ranking: z.array(
     z.object({
       cellId: cellIdSchema,
       zone: z.string(),
       isHere: z.boolean(),
-      /** How often the LRP crashed there lately, if that is too often. */
+      /** The service's recent crashes on this host, if they reach the threshold for avoiding it. */
       crashes: z.number().int().optional(),
       /** The value of the label that instances are spread by. */
       label: z.string().optional(),
@@ -69,7 +69,7 @@ export function scoreSentences({
   ];
 }
 
-/** What decides between the cells, in the order of the columns. */
+/** Describes the ranking criteria, in column order. */
 function orderText(ranking: PlacementScores['ranking']): string {
   if (ranking.some(({ label }) => label !== undefined))
     return 'spread across label values, then across zones, then lowest placement score';
@@ -79,7 +79,7 @@ function orderText(ranking: PlacementScores['ranking']): string {
 
 const points = (value: number): string => value.toFixed(3);
 
-/** The columns of the table, the most important first. Columns that say nothing are left out. */
+/** The table columns, most important first. Columns without data are omitted. */
 export function scoreColumns(ranking: readonly ScoreRow[]): readonly ScoreColumn[] {
   const term = (title: string, name: keyof ScoreRow['terms']): readonly ScoreColumn[] =>
     ranking.every(({ terms }) => terms[name] === 0)

@@ -1,4 +1,4 @@
-/** What a plan can be asked for, and its answer. */
+/** Request and response schemas for plans. */
 
 import { z } from 'zod';
 import { refusalSchema } from '../../model/actual-lrp.ts';
@@ -54,18 +54,18 @@ export type PlanRequest = z.infer<typeof planRequestSchema>;
 export const differenceSchema = z.object({
   /** Such as `image`, `memory` or `env LOG_LEVEL`. */
   field: z.string(),
-  /** Absent: the field is new. */
+  /** Omitted if the field was added. */
   before: z.string().optional(),
-  /** Absent: the field is gone. */
+  /** Omitted if the field was removed. */
   after: z.string().optional(),
 });
 export type Difference = Readonly<z.infer<typeof differenceSchema>>;
 
 /** Only plans of an update have these, except for `warnings`. */
 const updatePlanShape = {
-  /** The definition that should run now. Send it as `ifDefinition` when somebody agrees to this plan. */
+  /** The current desired version. Pass it as `ifDefinition` when applying this plan. */
   definition: definitionNumberSchema.optional(),
-  /** What the update changes. Empty: nothing. */
+  /** What the update changes. Empty if nothing changes. */
   differences: z.array(differenceSchema).optional(),
   /** Instances whose old container must stop before the new one starts. */
   stopFirst: z
@@ -74,24 +74,34 @@ const updatePlanShape = {
         guid: processGuidSchema,
         index: z.number().int(),
         from: cellIdSchema,
-        /** `sticky`, `mounts`, `every-cell`, `order`, or why no cell takes both, such as `no-room` and `host-ports`. */
+        /**
+         * `sticky`, `mounts`, `every-cell`, `order`, or why no host can fit both, such as `no-room` or `host-ports`.
+         */
         code: z.string(),
-        /** The same for people. */
+        /** A human-readable reason. */
         reason: z.string(),
       }),
     )
     .optional(),
-  /** What somebody should know before they agree. */
+  /** Warnings to show before confirmation. */
   warnings: z.array(z.string()).optional(),
-  /** Directories without whose data the new instances start. The client then asks for the LRP's name. */
+  /**
+   * Directories whose data the new instances will not have. The client asks the user to confirm by typing the service
+   * name.
+   */
   deletes: z.array(z.string()).optional(),
-  /** `VOLUME`s of the image whose data stays where the new instances do not look. The client then asks for the name. */
+  /**
+   * Image `VOLUME`s whose data is kept, but where the new instances will not find it. The client asks the user to
+   * confirm by typing the name.
+   */
   startsWithout: z.array(z.string()).optional(),
-  /** The volumes of which the update keeps a snapshot. */
+  /** The volumes that the update snapshots. */
   snapshots: z.array(z.string()).optional(),
-  /** `true`: the cells make those snapshots while the old instances run. */
+  /** True if hosts take the snapshots while the old instances are still running. */
   snapshotsEarly: z.boolean().optional(),
-  /** Whether the LRP keeps running when any one cell is lost during the update. Absent: nothing of it runs. */
+  /**
+   * Whether the service survives the loss of any one host during the update. Omitted if it has no running instances.
+   */
   survives: z.object({ cell: z.boolean(), text: z.string() }).optional(),
 };
 
@@ -100,7 +110,7 @@ export const planSchema = z.object({
   summary: z.string(),
   /** Only for a simulated failure: whether each affected application would survive it. */
   applications: z.array(failoverVerdictSchema.extend({ name: z.string() })).optional(),
-  /** Only for a drain: the volumes that would have to move. Without `to`, no other cell takes their `instances`. */
+  /** For a drain, the volumes that would have to move. `to` is omitted if no other host can run their `instances`. */
   volumes: z
     .array(
       z.object({
@@ -125,42 +135,42 @@ export const planSchema = z.object({
   stops: z.array(
     z.object({ guid: processGuidSchema, index: z.number().int(), from: cellIdSchema.optional() }),
   ),
-  /** What would find no place, and why. */
+  /** Instances that could not be scheduled, and why. */
   unplaced: z.array(z.object({ guid: processGuidSchema, index: z.number().int(), refusal: refusalSchema })),
-  /** Tasks that would fail when a cell is lost, or that a drain would wait for. */
+  /** Number of tasks that would fail with the lost hosts, or that a drain would wait for. */
   tasks: z.number().int(),
   ...updatePlanShape,
 });
 export type Plan = z.infer<typeof planSchema>;
 
-/** What somebody was shown before they decided. */
+/** A precondition on the state that the user confirmed. */
 export const ifShownSchema = z.object({
   /** Fails with `ResourceConflict` if the service's current instance count differs. */
   ifInstances: z.coerce.number().int().min(0).optional(),
 });
 
 const lossSchema = z.object({
-  /** The cell or the zone. */
+  /** The host or zone. */
   name: z.string(),
-  /** How many instances would find no place. */
+  /** Number of instances that could not be rescheduled. */
   unplaced: z.number().int(),
   reason: z.string(),
-  /** Some LRPs of which nothing would run any more, and how many there are. Absent: the server is older. */
+  /** Some of the services that would stop entirely, with the total in `stopCount`. Omitted by older servers. */
   stops: z.array(z.string()).optional(),
   stopCount: z.number().int().optional(),
 });
 
-/** Which single cell or zone the cluster could lose and still run everything. */
+/** Whether the cluster could lose a single host or zone and still run everything. */
 export const survivesSchema = z.object({
-  /** The revision of the state that this is about. */
+  /** The state revision that was analysed. */
   revision: z.number(),
   cellCount: z.number().int(),
   zoneCount: z.number().int(),
-  /** `true`: any single cell may be lost. `false` when there is only one. */
+  /** True if the cluster can lose any one host. False if it has only one. */
   cell: z.boolean(),
-  /** The cells that must not be lost, the worst first. At most ten. */
+  /** Up to ten hosts that are single points of failure, worst first. */
   worstCells: z.array(lossSchema),
-  /** `true`: any single zone may be lost. `false` when there is only one. */
+  /** True if the cluster can lose any one zone. False if it has only one. */
   zone: z.boolean(),
   worstZones: z.array(lossSchema),
 });

@@ -1,4 +1,4 @@
-/** The questions with which a server lets hosts try each other's ports. */
+/** Requests that make hosts probe each other's ports. */
 import { z } from 'zod';
 import { protocolSchema } from '../../model/service.ts';
 
@@ -12,15 +12,15 @@ const portTrySchema = z.object({
 export type PortTry = Readonly<z.infer<typeof portTrySchema>>;
 
 export const portQuestions = [
-  /** One frame that says for each try why no connection was made. It is '' when one was made, and for UDP. */
+  /** One frame with the connection error for each probe. The error is '' on success and for UDP. */
   z.object({ kind: z.literal('tryPorts'), tries: z.array(portTrySchema).max(triesMax) }),
-  /** One frame with the tries that have arrived lately at ports on which nobody listens. */
+  /** One frame with the probes that recently arrived at ports without a listener. */
   z.object({ kind: z.literal('arrivedTries') }),
 ] as const;
 
 export const tryProblemsSchema = z.array(z.string().max(500)).max(triesMax);
 
-/** `address` is that of the host that tried. */
+/** `address` is the probing host's address. */
 const arrivedTrySchema = portTrySchema.extend({ ageMs: z.number() });
 export type ArrivedTry = Readonly<z.infer<typeof arrivedTrySchema>>;
 export const arrivedTriesSchema = z.array(arrivedTrySchema);

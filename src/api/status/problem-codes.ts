@@ -8,18 +8,23 @@ import { integrationKinds } from './integration-problem-codes.ts';
 
 export type Severity = 'error' | 'warning';
 
-/** A kind has the severities for which it has words. The words follow a count in the first line: `3 services down`. */
+/**
+ * A kind supports the severities for which it has wording. The wording follows a count in the headline: `3 services
+ * down`.
+ */
 export interface ProblemKind extends Partial<Readonly<Record<Severity, string>>> {
-  /** What the subject names. Absent: the problem is about the whole cluster. */
+  /** The type of subject. Omitted for cluster-wide problems. */
   readonly subject?: string;
   readonly means: string;
-  /** The list of the terminal UI that shows more. */
+  /** The terminal UI list with more details. */
   readonly list?: 'lrps' | 'cells' | 'tasks' | 'volumes';
-  /** The first line leaves it out while one of these tells of the same host, LRP or volume, or of the cluster. */
+  /**
+   * Hidden from the headline while one of these codes is reported for the same host, LRP or volume, or for the cluster.
+   */
   readonly coveredBy?: readonly string[];
-  /** The first line shows its age: of a `single` one only, or of the `oldest` of several. */
+  /** When the headline shows an age: only for a `single` problem, or for the `oldest` of several. */
   readonly age?: 'single' | 'oldest';
-  /** Nothing is broken. Alerts send it, but `skep status` has it only among its notes. */
+  /** Informational. It is sent as an alert, but `skep status` shows it only as a note. */
   readonly isNotice?: true;
 }
 
@@ -31,11 +36,11 @@ const lrp = { subject: 'LRP', list: 'lrps' } as const;
 const withoutMajority = ['quorum.lost', 'leader.slow'];
 
 const kinds = {
-  // Without a majority no command helps, so a narrow line must show that.
+  // Listed first so that it is never truncated: no command can help without quorum.
   'quorum.lost': { error: '', means: 'too few servers are responding for quorum, so changes are blocked' },
   'leader.slow': { error: '', means: 'the leader is slow to respond to the other servers' },
   'store.full': { error: '', means: 'etcd has reached its storage quota, so changes are blocked' },
-  // This comes early, because nothing gets better until somebody decides.
+  // Listed early because it requires an operator's decision.
   'volume.takeover': {
     subject: 'volume',
     list: 'volumes',
@@ -401,7 +406,7 @@ const kinds = {
 export type ProblemCode = keyof typeof kinds;
 export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = kinds;
 
-/** Undefined: a newer release has that code. */
+/** Returns undefined for a code from a newer release. */
 export const kindOfCode = (code: string): ProblemKind | undefined =>
   Object.hasOwn(kinds, code) ? problemKinds[code as ProblemCode] : undefined;
 

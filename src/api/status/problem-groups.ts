@@ -11,16 +11,16 @@ export interface ProblemGroup {
   readonly title: string;
   /** Errors first. */
   readonly effects: readonly Problem[];
-  /** The worst of them all. */
+  /** The highest severity in the group. */
   readonly severity: Problem['severity'];
-  /** Of the cause and its effects, each once. Those that lose nothing come first. */
+  /** Deduplicated fixes for the cause and its effects, lossless ones first. */
   readonly ways: readonly Way[];
 }
 
 export const problemKey = ({ code, subject }: Pick<Problem, 'code' | 'subject'>): string =>
   `${code} ${subject}`;
 
-/** It only counts the instances of the LRPs that have problems of their own. */
+/** These problems only count instances of LRPs that are already reported individually. */
 export const isInstanceCount = ({ code }: Problem): boolean => code.startsWith('instances.');
 
 const ranks = new Map(Object.keys(problemKinds).map((code, at) => [code, at]));
@@ -72,7 +72,7 @@ export function causeTitle({ code, subject, short, outage }: Problem, effects: r
   return title === cause ? short : title;
 }
 
-/** In the order of the first line. An older server names no causes, so each of its problems is a group. */
+/** Returns groups in headline order. Older servers report no causes, so each of their problems is its own group. */
 export function problemGroups(problems: readonly Problem[]): ProblemGroup[] {
   const namesLrps = problems.some(({ code }) => code === 'lrp.unhealthy');
   // `volume.takeover` repeats `volume.home` for the first line.
@@ -97,7 +97,7 @@ export function problemGroups(problems: readonly Problem[]): ProblemGroup[] {
     });
 }
 
-/** An effect ends with its cause. So it adds only the commands that help while the cause lasts. */
+/** Fixing the cause resolves its effects, so they contribute only commands that help in the meantime. */
 function waysOf(cause: Problem, effects: readonly Problem[]): Way[] {
   if (isFailingOver(cause) && !cause.outage?.needsAction) return [...(cause.ways ?? [])];
 

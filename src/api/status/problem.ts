@@ -1,29 +1,32 @@
-/** What the functions of the topics build their problems with. */
+/** Helpers that each feature uses to build its problems. */
 
 import { lookAt, type Way } from '../../base/core/advice.ts';
 import { andMore } from '../../base/core/text.ts';
 import { type ProblemCode, problemKinds, type Severity } from './problem-codes.ts';
 import type { Problem } from './status-shapes.ts';
 
-/** What a problem concerns, where its subject does not say so. Alerts take their application and log from it. */
+/**
+ * The resources affected by a problem, if its subject does not identify them. Alerts use this to find the application
+ * and log.
+ */
 export interface Concerns {
   readonly application?: string | undefined;
   readonly lrp?: string | undefined;
   readonly task?: string | undefined;
 }
 
-/** A problem as its topic returns it. */
+/** A problem as returned by the feature that detected it. */
 export interface FoundProblem extends Problem {
   readonly concerns?: Concerns;
   readonly code: ProblemCode;
-  /** Its PROBLEM lines in `skep status`. Problems may share a line. None: the first line says enough. */
+  /** Its PROBLEM lines in `skep status`, which problems may share. Empty if the headline is enough. */
   readonly lines: readonly string[];
 }
 
 export interface Sentence {
   readonly text: string;
   readonly hint: string;
-  /** Needed when the hint names a command: `advice` makes both. */
+  /** Required if the hint includes a command. `advice` builds both. */
   readonly ways?: readonly Way[] | undefined;
   /** What follows the text in the PROBLEM line. Default: a semicolon and the hint. */
   readonly tail?: string;
@@ -31,7 +34,7 @@ export interface Sentence {
 
 export interface Draft extends Sentence {
   readonly subject?: string;
-  /** Needed only for a kind that has both. */
+  /** Required only for kinds that support both severities. */
   readonly severity?: Severity;
   readonly since?: number | undefined;
   readonly short: string;
@@ -55,7 +58,7 @@ export function problem(code: ProblemCode, draft: Draft, lines = [lineOf(draft)]
   return { code, subject, severity, ...known, short, text, hint, ways, lines };
 }
 
-/** One problem for each item, and one PROBLEM line for all. `say` words it for one item, and for all of them. */
+/** Builds one problem per item, all sharing one PROBLEM line. `say` is called for each item and for the whole list. */
 export function sharingLine<T>(
   code: ProblemCode,
   items: readonly T[],
@@ -77,17 +80,17 @@ export function withFewLines(
   return all.map((one, at) => (at < max ? one : { ...one, lines: [more(all.length - max)] }));
 }
 
-/** How many problems of one code and severity the list names. */
+/** The maximum number of problems listed per code and severity. */
 export const listedMax = 100;
 
-/** The items that get a problem of their own. It does not read the others, however many there are. */
+/** Takes the first `listedMax` items without iterating over the rest. */
 export function firstFew<T>(items: Iterable<T>): T[] {
   const few: T[] = [];
   for (const item of items) if (few.push(item) === listedMax) break;
   return few;
 }
 
-/** One entry for `count` problems that the list does not name. */
+/** A summary entry for `count` problems omitted from the list. */
 export function unlisted(code: ProblemCode, severity: Severity, count: number): FoundProblem[] {
   if (count <= 0) return [];
   const text = `${count} more ${problemKinds[code][severity]}`;
@@ -95,7 +98,7 @@ export function unlisted(code: ProblemCode, severity: Severity, count: number): 
   return [{ ...problem(code, draft, []), count }];
 }
 
-/** The list for programs: each code and subject once, and a bounded number of each code. */
+/** Builds the machine-readable list, deduplicated by code and subject and capped per code. */
 export function problemList(found: readonly FoundProblem[]): Problem[] {
   const unique = new Map<string, FoundProblem>();
   for (const one of found) {

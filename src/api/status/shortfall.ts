@@ -1,4 +1,4 @@
-/** Why no cell takes an instance or a task: each cell and what it lacks, and what would help. As data and in words. */
+/** Explains why an instance or task cannot be scheduled: what each cell lacks, and what would help. */
 import { z } from 'zod';
 import { formatMb } from '../../base/core/text.ts';
 import { roughSpan } from '../../base/core/words.ts';
@@ -8,26 +8,26 @@ import { cellIdSchema } from '../../model/ids.ts';
 export const shortfallSchema = z.object({
   /** `search/0`, or the name of a task. */
   name: z.string(),
-  /** What it asks for. */
+  /** The requested resources. */
   memoryMb: z.number(),
   diskMb: z.number(),
-  /** The nearest cells first, and lost ones last. */
+  /** Closest matches first, and lost hosts last. */
   cells: z.array(
     z.object({
       cellId: cellIdSchema,
-      /** What a container could have there. Absent: nobody knows. */
+      /** Memory available to a container on this host, if known. */
       freeMemoryMb: z.number().optional(),
-      /** How much of that is missing. */
+      /** Additional memory that the host would need. */
       missingMemoryMb: z.number().optional(),
-      /** What else keeps it off. '' when nothing does. */
+      /** Any other reason why the host is ineligible. Empty if there is none. */
       also: z.string(),
-      /** When the cell was lost. Absent: it is there. */
+      /** When the host went down. Omitted if it is online. */
       lostAt: z.number().optional(),
     }),
   ),
-  /** How many cells are not listed. */
+  /** Number of hosts not listed. */
   more: z.number().int(),
-  /** Changes that help, the smallest first. Each of them is enough. There may be more codes in later releases. */
+  /** Possible fixes, smallest first. Any one is sufficient. Later releases may add codes. */
   helps: z.array(
     z.object({
       code: z.string(),
@@ -43,7 +43,7 @@ type Cell = Shortfall['cells'][number];
 interface ShortfallColumn {
   readonly title: string;
   readonly align?: 'right' | undefined;
-  /** What is empty stays so. */
+  /** Leaves empty values blank. */
   readonly isBlank: true;
   cell(row: Cell): string;
 }
@@ -65,7 +65,7 @@ export const shortfallColumns = (now: Millis): readonly ShortfallColumn[] => [
   },
 ];
 
-/** What to change, and what comes of it. */
+/** Each suggested change and its effect. */
 export function helpLines({
   name,
   helps,

@@ -1,4 +1,4 @@
-/** The answer behind `skep status`. */
+/** Response schemas for `skep status`. */
 
 import { z } from 'zod';
 import { serverSchema } from '../../model/cell.ts';
@@ -10,89 +10,89 @@ import { waysSchema } from './way-shape.ts';
 
 const levelSchema = z.enum(['ok', 'warn', 'bad']);
 
-/** One thing that is wrong. The code and the subject together name it for as long as it lasts. */
+/** A problem, identified by its code and subject for as long as it lasts. */
 const problemSchema = z.object({
-  /** One of problem-codes.ts. There may be more in later releases. */
+  /** A code from problem-codes.ts. Later releases may add more. */
   code: z.string(),
   /** `web`, `host-b`, `host-b:/var/lib/skep`. '' for the whole cluster. */
   subject: z.string(),
   severity: z.enum(['error', 'warning']),
-  /** When it began, in ms since 1970. Absent: the records do not know. */
+  /** Start time in ms since 1970, if known. */
   since: z.number().optional(),
-  /** For the first line: `web is down`. */
+  /** A short summary for the headline, such as `web is down`. */
   short: z.string(),
   text: z.string(),
   /** A suggested fix. */
   hint: z.string(),
-  /** The same as data, the safest way first. Absent: there is only the hint. */
+  /** The suggested fixes as structured data, safest first. Omitted if there is only the hint. */
   ways: waysSchema.optional(),
-  /** The problems that explain this one, and have no cause themselves. */
+  /** The root causes of this problem. */
   causedBy: z.array(z.object({ code: z.string(), subject: z.string() })).optional(),
   /** For a host that is down: the progress of its applications' failovers. */
   outage: outageSchema.optional(),
-  /** Present when this entry stands for so many problems that the list has no room for. */
+  /** Set on a summary entry to the number of problems omitted from the list. */
   count: z.number().int().optional(),
 });
 export type Problem = Readonly<z.infer<typeof problemSchema>>;
 
-/** What an operator must know first: the first line of the terminal UI and of `skep status`. */
+/** The headline of the terminal UI and `skep status`. */
 export const headlineSchema = z.object({
   level: levelSchema,
-  /** The worst first. At least one: `all 15 services running`. */
+  /** Most severe first. Always has at least one item, such as `all 15 services running`. */
   items: z
     .array(
       z.object({
         level: levelSchema,
         /** `3 services down`, `host-e lost`. */
         text: z.string(),
-        /** Since when, in ms since 1970. Whoever shows it adds the time: `host-e lost 2m`. */
+        /** Start time in ms since 1970. Clients append the duration: `host-e lost 2m`. */
         since: z.number().optional(),
-        /** The list that shows more. */
+        /** The list with more details. */
         list: z.string().optional(),
       }),
     )
     .readonly(),
-  /** The worst state in each list, for the signs of the tabs. */
+  /** The worst state in each list, for the tab indicators. */
   lists: z.object({ lrps: levelSchema, cells: levelSchema, tasks: levelSchema }),
 });
 export type Headline = z.infer<typeof headlineSchema>;
 
-/** A change that the server carries out: it continues when the terminal that asked for it is closed. */
+/** An operation that runs on the server, so it continues if the client disconnects. */
 export const runningChangeSchema = z.object({
   /** `restart`, `update`, `rollback`, `drain`, `rebalance`. There may be more in later releases. */
   kind: z.string(),
-  /** What it changes: an LRP or a cell. '' for the whole cluster. */
+  /** The service or host being changed. Empty for the whole cluster. */
   name: z.string(),
   done: z.number().int(),
   of: z.number().int(),
   by: z.string(),
-  /** Since when, in ms since 1970. */
+  /** Start time in ms since 1970. */
   at: z.number(),
-  /** Why it makes no progress. Absent while it does. */
+  /** Why the operation is stalled, if it is. */
   problem: z.string().optional(),
-  /** How far a restart or an update is, in the words of the LRP's `rollout.phase`. Absent for other changes. */
+  /** The service's `rollout.phase` for a restart or update. Omitted for other operations. */
   phase: z.string().optional(),
 });
 export type RunningChange = z.infer<typeof runningChangeSchema>;
 
 export const statusSchema = z.object({
   clusterId: z.string(),
-  /** The server that answered. */
+  /** The responding server. */
   server: z.string(),
   version: z.string(),
   /** By the clock of this server, in ms since 1970. */
   now: z.number(),
   revision: z.number(),
-  /** Why this answer may be old. '' when it is current. */
+  /** Why this response may be stale. Empty if it is current. */
   stale: z.string(),
   leader: z.object({ server: z.string(), since: z.number(), raftTerm: z.number() }).optional(),
   servers: z.array(
     serverSchema.extend({
-      /** Only in a mesh: where its API answers from outside. Absent there: it is behind NAT. */
+      /** In a mesh, the server's external API address. Omitted if it is behind NAT. */
       outerAddress: z.string().optional(),
       health: z.enum(['leader', 'follower', 'learner', 'unknown']),
       /**
-       * `true`: its etcd answers, but is cut off from the others, so its vote does not count. `health` is then
+       * True if its etcd responds but is cut off from the others, so it does not count towards quorum. `health` is then
        * `unknown`.
        */
       isBehind: z.boolean().optional(),
@@ -100,20 +100,20 @@ export const statusSchema = z.object({
       unreachablePeers: z.array(z.string()).optional(),
       /** `true` if its connections to the other servers could not be checked, because its agent is too old or did not respond. */
       arePeersUnchecked: z.boolean().optional(),
-      /** Why its agent does not answer. Absent when it answers, or nobody asked. */
+      /** Why its agent is not responding. Omitted if it responds or was not checked. */
       agentProblem: z.string().optional(),
     }),
   ),
   cells: z.object({
     present: z.number().int(),
     engineDown: z.number().int(),
-    /** Cells that are away, without those that were drained or forgotten. Absent: the server is older. */
+    /** Offline hosts, excluding drained and forgotten ones. Omitted by older servers. */
     lost: z.number().int().optional(),
   }),
   lrps: z.object({
     desired: z.number().int(),
     instancesDesired: z.number().int(),
-    /** Instances that have ended well. They are not in `instancesDesired`. Absent: none. */
+    /** Instances that exited successfully, which `instancesDesired` excludes. Omitted if there are none. */
     completed: z.number().int().optional(),
     instancesRunning: z.number().int(),
     unplaced: z.number().int(),
@@ -121,7 +121,7 @@ export const statusSchema = z.object({
     suspect: z.number().int(),
   }),
   tasks: z.object({ pending: z.number().int(), running: z.number().int(), completed: z.number().int() }),
-  /** How many applications there are. Absent: none, or the server is older. */
+  /** Number of applications. Omitted if there are none, and by older servers. */
   applications: z.number().int().optional(),
   /** Records that cannot be read, and why. */
   corrupt: z.array(z.object({ key: z.string(), reason: z.string() })),
@@ -129,27 +129,27 @@ export const statusSchema = z.object({
   rebalance: z
     .object({ by: z.string(), at: z.number(), asked: z.number().int(), left: z.number().int() })
     .optional(),
-  /** What the leader does about the servers. Absent with an etcd of your own. */
+  /** Server membership changes managed by the leader. Omitted for an external etcd. */
   quorum: quorumViewSchema.optional(),
   /** Which losses the cluster would survive. Absent for some seconds after the server started. */
   survives: survivesSchema.optional(),
   /** The verdicts of the first few applications that use failover, the unprotected ones first. */
   failover: z.array(z.string()).readonly().optional(),
-  /** What a loss of all hosts would cost now, for people. Absent: the cluster runs nothing. */
+  /** A description of what would be lost if all hosts failed now. Omitted if the cluster runs nothing. */
   totalLoss: z.string().optional(),
-  /** Absent: the server is older. */
+  /** The status headline. Omitted by older servers. */
   verdict: headlineSchema.optional(),
-  /** Changes in progress now, the oldest first. Absent: the server is older. */
+  /** Operations in progress, oldest first. Omitted by older servers. */
   changes: z.array(runningChangeSchema).optional(),
-  /** What an operator should know now, the most urgent first. */
+  /** Current problems as text, most urgent first. */
   problems: z.array(z.string()),
-  /** The list from which `verdict` and `problems` are printed. Absent: the server is older. */
+  /** The structured list behind `verdict` and `problems`. Omitted by older servers. */
   problemList: z.array(problemSchema).optional(),
-  /** The lines of `problems` that tell of neither a cause nor its effects. Absent: the server is older. */
+  /** The lines of `problems` that are neither a cause nor an effect of another problem. Omitted by older servers. */
   singleProblems: z.array(z.string()).optional(),
-  /** What is good to know, but needs nobody. Absent: the server is older. */
+  /** Informational notes that need no action. Omitted by older servers. */
   notes: z.array(z.string()).optional(),
-  /** Running containers that the restored state does not know. Absent: there are none. */
+  /** Running containers that are missing from the restored state, if any. */
   strays: z.array(strayViewSchema).optional(),
 });
 export type Status = z.infer<typeof statusSchema>;

@@ -1,7 +1,4 @@
-/**
- * Sentences about the servers, about losses that the cluster survives, and about what hosts lack. `skep status`, `skep
- * doctor` and `skep server ls` use them.
- */
+/** Text about servers, fault tolerance and host problems for `skep status`, `skep doctor` and `skep server ls`. */
 
 import { plural } from '../../base/core/text.ts';
 import { spanOf } from '../../base/core/words.ts';
@@ -95,7 +92,7 @@ type Say = (problem: { readonly path: string; readonly reason: string; readonly 
   readonly remedy: string;
 };
 
-/** The directory is seldom what fills its disk. */
+/** Searches from the mount point, because the directory itself is rarely what fills the disk. */
 const mountOf = (path: string): string => `$(findmnt -nT ${path} -o TARGET)`;
 
 const says: Readonly<Record<HostProblemCode, Say>> = {
@@ -199,7 +196,7 @@ export function hostProblemText({ code, path = '', reason = '', figure = 0 }: Ho
   return { what: [code, path, reason].filter(Boolean).join(' '), remedy: "check the agent's logs" };
 }
 
-/** The same for a host that has a loopback address, as after `install.sh --demo`. */
+/** The problem and fix for a host that advertises a loopback address, as after `install.sh --demo`. */
 export const loopbackText = (host: string, address: string): ReturnType<Say> => ({
   what: `${host} advertises the address ${address}, so service names, published ports and routes do not work`,
   remedy:
@@ -211,7 +208,7 @@ export interface UnhealthyHost {
   readonly troubles: readonly HostProblem[];
 }
 
-/** The first thing that a host lacks. Undefined: it lacks nothing. */
+/** Describes a host's first problem, if any. */
 export function lackOf(
   host: string,
   hosts: readonly UnhealthyHost[] = [],

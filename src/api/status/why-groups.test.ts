@@ -12,7 +12,7 @@ const instance = (index: number, summary: string, change?: string) => ({
   hint: change ?? `skep logs web/${index} --previous`,
 });
 
-test('what is the same but for the name is said once, with the indexes it holds for', () => {
+test('groups instances with the same explanation and lists their indexes', () => {
   const full = 'could not be placed for 2 s: no cell has enough memory';
   const crashed = (index: number) => instance(index, 'crashed twice');
   const groups = whyGroups([
@@ -31,13 +31,13 @@ test('what is the same but for the name is said once, with the indexes it holds 
   ]);
 });
 
-test('one that is suspect is not said with an ordinary one', () => {
+test('does not group a suspect instance with an ordinary one', () => {
   const summary = 'has run on a for 5 s';
   const suspect = { actual: buildActual({ index: 1, presence: 'SUSPECT' }), summary };
   expect(whyGroups([instance(0, summary), suspect]).map(({ name }) => name)).toEqual(['web/0', 'web/1']);
 });
 
-test('what happens at nearly the same time is said once', () => {
+test('groups explanations whose timestamps are close', () => {
   const next = (seconds: number): string => `crashed 3 times; next try ${atText(seconds * 1_000)}`;
   const groups = whyGroups([instance(0, next(300)), instance(1, next(301)), instance(2, next(900))]);
   expect(groups.map(({ name, first }) => [name, first.summary])).toEqual([

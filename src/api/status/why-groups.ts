@@ -14,16 +14,16 @@ export interface CellQuestion {
   readonly instanceGuid: string;
   /** Asks whether the cell has the log of this instance, which crashed there. */
   readonly crashed?: { readonly guid: string; readonly index: number };
-  /** The record says only that it starts. If its cell is too old to say more, the answer mentions that. */
+  /** The record shows only that the instance is starting. The response notes if its cell is too old to give details. */
   readonly isStarting: boolean;
 }
 
-/** How many cells are asked for a question about a whole LRP. */
+/** The maximum number of cells to query for a whole LRP. */
 const questionsMax = 5;
 
 /**
- * For a whole LRP: the instances that start, the longest first, and those that crashed. For one index: everything with a
- * cell. Cells that are away are not asked.
+ * For a whole LRP, queries crashed instances and starting ones, longest-waiting first. For one index, queries every
+ * record with a cell. Skips offline cells.
  */
 export function questionsOf(
   state: Pick<WhyState, 'actual' | 'cells'>,
@@ -68,12 +68,12 @@ type Instance = Why['instances'][number];
 export interface WhyGroup {
   /** `web/3`, or for several `web/3-7,12`. */
   readonly name: string;
-  /** The first instance. What is said about it is true for all. */
+  /** The first instance, whose explanation applies to the whole group. */
   readonly first: Instance;
   readonly count: number;
 }
 
-/** What happens within this time is said once, with the time of the first instance. */
+/** Timestamps this close are grouped, using the first instance's time. */
 const closeMs = 60_000;
 
 /** In the order of the first instance of each group. */
@@ -102,7 +102,7 @@ export function whyGroups(instances: readonly Instance[]): readonly WhyGroup[] {
   });
 }
 
-/** Everything that is said about an instance, without its name. */
+/** The grouping key: an instance's explanation without its name. */
 function sayingOf({ actual }: Instance, summary: string): string {
   const { state, presence, crashCause, placementError } = actual;
   return JSON.stringify([state, presence, summary, crashCause?.code, placementError?.change]);

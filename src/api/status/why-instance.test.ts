@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { explainRefusal } from './why-instance.ts';
 
-test('the smallest change that would place it is what to try', () => {
+test('suggests the smallest change that would allow placement', () => {
   const refusal = { message: 'insufficient resources: memory', cells: 1, counts: { memory: 1 } };
   const told = explainRefusal({ ...refusal, change: 'free 5 MiB memory on a' });
   expect(told.hint).toBe(

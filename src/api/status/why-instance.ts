@@ -32,14 +32,14 @@ export interface Explanation {
 export type Definitions = ReadonlyMap<ProcessGuid, ReadonlyMap<number, { readonly value: Defined }>>;
 
 interface Surroundings {
-  /** What cells said about their instances just now, by instance guid. */
+  /** Current activity reported by cells, by instance GUID. */
   readonly told?: ReadonlyMap<string, ActivityAnswer> | undefined;
   readonly cells: ReadonlyMap<CellId, { readonly value: CellPresence }>;
   readonly leader: unknown;
   /** The LRPs and their definitions, with the checks that a new instance must pass. */
   readonly desired?: ReadonlyMap<ProcessGuid, { readonly value: DesiredLrp }>;
   readonly definitions?: Definitions;
-  /** The roster, from which the storm guard decides. */
+  /** The roster that the storm guard uses. */
   readonly roster?: { readonly value: Roster } | undefined;
 }
 
@@ -161,7 +161,7 @@ function explainClaimed(state: Surroundings, lrp: ActualLrp, now: Millis): Expla
   };
 }
 
-/** What this instance runs. During an update that may be another definition than the LRP's. */
+/** The definition that this instance runs, which may differ from the LRP's during an update. */
 function definedOf({ desired, definitions }: Surroundings, lrp: ActualLrp): Defined | undefined {
   const { guid, definition = 1 } = lrp;
   const wanted = desired?.get(guid)?.value;
@@ -183,7 +183,7 @@ function startingHint(lrp: ActualLrp, { phase, engineAway, trouble }: InstanceAc
 const toldOf = (state: Surroundings, lrp: ActualLrp): ActivityAnswer | undefined =>
   lrp.instanceGuid === undefined ? undefined : state.told?.get(lrp.instanceGuid);
 
-/** What the cell says beyond the record. */
+/** Details reported by the cell that are not in the record. */
 function toldText(state: Surroundings, lrp: ActualLrp, now: Millis): string {
   const { doing, silence } = toldOf(state, lrp) ?? {};
   if (doing !== undefined)
@@ -210,7 +210,7 @@ function startingText(defined: Defined | undefined): string {
   return `its image is being pulled, or it has not passed ${named} yet${until}`;
 }
 
-/** As in `skep run --check`, without what may be a password. */
+/** Formats a check as in `skep run --check`, with possible passwords hidden. */
 export function checkText(check: Check): string {
   switch (check.kind) {
     case 'tcp':
@@ -239,9 +239,9 @@ function explainUnclaimed(state: Surroundings, lrp: ActualLrp): Explanation {
   };
 }
 
-/** Why the auction found no place, with the nearest cell. */
+/** Explains why the auction found no placement, and names the closest match. */
 export function explainRefusal(refusal: Refusal): Explanation {
-  // Without a nearest cell, its volumes keep it off all cells.
+  // No closest match means that the workload's volumes rule out every cell.
   if (isOfMounts(refusal.cause?.code ?? '') && refusal.nearest === undefined) {
     return { summary: refusal.message, ...(refusal.change && { hint: refusal.change }) };
   }
@@ -286,7 +286,7 @@ function explainCrashed(state: Surroundings, lrp: ActualLrp, now: Millis): Expla
   return { summary, hint: crashHint(lrp, hasOutput(state, lrp)) };
 }
 
-/** Whether somebody can read what it wrote before the crash. The cell knows it, if it was asked. */
+/** Whether the crash logs are still available, based on the cell's report if there is one. */
 function hasOutput({ cells, told }: Surroundings, { guid, index, crashes }: ActualLrp): boolean {
   const cellId = crashes?.at(-1)?.cellId;
   if (cellId !== undefined && !cells.has(cellId)) return false;
@@ -322,7 +322,7 @@ function crashHint(lrp: ActualLrp, isReadable: boolean): string {
   // A process that never started has no output.
   if (neverRan(cause))
     return `fix the reported error. Skep retries automatically. To retry now, stop the instance so that Skep replaces it: skep stop ${name}`;
-  // Without an event log, a cell cannot know every kill for memory.
+  // Without an event log, a cell cannot detect every OOM kill.
   if (cause?.code === 'exited' && cause.signal === 'SIGKILL')
     return `the container was killed, possibly by the kernel's OOM killer. To raise the memory limit: ${update} -m SIZE${output}`;
   if (endedByItself(cause))

@@ -1,4 +1,4 @@
-/** The answer behind `skep why`. */
+/** Response schemas for `skep why`. */
 import { z } from 'zod';
 import { actualLrpSchema } from '../../model/actual-lrp.ts';
 import { clusterEventSchema } from '../../model/event.ts';
@@ -21,16 +21,16 @@ export const whySchema = z.object({
       actual: actualLrpSchema,
       summary: z.string(),
       hint: z.string().optional(),
-      /** What its cell is doing with it now. Only a few cells are asked. */
+      /** The host's current activity for the instance. Only a few hosts are queried. */
       doing: instanceActivitySchema.optional(),
-      /** Why the cell did not answer. */
+      /** Why the host did not respond. */
       silence: z.string().optional(),
     }),
   ),
   task: z.object({ task: taskSchema, summary: z.string(), hint: z.string().optional() }).optional(),
-  /** Why the instance is on its cell. Only for a question about one instance. */
+  /** Why the instance was placed on its host. Only for single-instance queries. */
   standing: placementScoresSchema.optional(),
-  /** For an instance or a task without a place: what each cell lacks, and what would help. Older servers do not tell. */
+  /** For an unschedulable instance or task, what each host lacks and what would help. Omitted by older servers. */
   shortfall: shortfallSchema.optional(),
   events: z.array(clusterEventSchema),
 });

@@ -51,7 +51,7 @@ function stateOf(parts: {
 const summaryOf = (lrp: ActualLrp, state: object = {}) =>
   explain(stateOf({ desired: buildDesired(), actuals: [lrp], ...state }), { guid: 'web', index: 0, now });
 
-test('during an update each instance starts with the checks of its own definition, and the update has its sentence', () => {
+test("during an update, reports each instance's own health checks and the update's progress", () => {
   const [old, fresh] = [80, 81].map((port) =>
     buildDesired({ checks: [checkSchema.parse({ kind: 'tcp', port })] }),
   );
@@ -71,7 +71,7 @@ test('during an update each instance starts with the checks of its own definitio
 });
 
 describe('an instance', () => {
-  test('of an LRP that keeps crashing on a cell is told that it goes there only when no other takes it', () => {
+  test('lists hosts where its LRP keeps crashing as a last resort', () => {
     const crashes = [1, 2, 3, 4, 5].map((seconds) => ({ cellId: 'a' as CellId, at: ago(seconds) }));
     const waiting = buildActual({ since: ago(2), crashes, crashCount: 5, crashReason: 'exited with 1' });
     expect(summaryOf(waiting)?.summary).toMatch(
@@ -172,7 +172,7 @@ describe('an instance', () => {
     expect(summaryOf(lrp, state)?.summary).toBe(summary);
   });
 
-  test('whose cell is lost is told with its replacement', () => {
+  test('on a lost cell is explained together with its replacement', () => {
     const suspect = buildActual({ state: 'RUNNING', cellId: 'z', presence: 'SUSPECT', updatedAt: ago(7) });
     const ordinary = buildActual({ state: 'CLAIMED', cellId: 'a', since: ago(1) });
     const why = explain(stateOf({ desired: buildDesired(), actuals: [ordinary, suspect] }), {
@@ -185,7 +185,7 @@ describe('an instance', () => {
   });
 });
 
-describe('what to do about a crash', () => {
+describe('crash hints', () => {
   const crashed = (crashReason: string) =>
     summaryOf(buildActual({ state: 'CRASHED', since: ago(10), crashCount: 3, crashReason }))?.instances[0]
       ?.hint;
@@ -216,7 +216,7 @@ describe('what to do about a crash', () => {
     ['port-taken', /fix the reported error/],
     ['out-of-memory', /skep update web -m SIZE/],
     ['a-code-of-a-later-release', /^view the crash logs/],
-  ])('its cause counts, whatever the sentence says: %s', (code, hint) => {
+  ])('uses the structured cause instead of the reason text: %s', (code, hint) => {
     const crash = { crashCount: 3, crashReason: 'Exited with status 0', crashCause: { code } };
     const lrp = buildActual({ state: 'CRASHED', since: ago(10), ...crash });
     expect(summaryOf(lrp)?.instances[0]?.hint).toMatch(hint);
@@ -236,13 +236,13 @@ describe('what to do about a crash', () => {
       'it has not passed tcp:80, cmd:test -f (hidden) yet',
     ],
     [[{ kind: 'command', args: ['a'.repeat(500)] }], 0, `it has not passed cmd:${'a'.repeat(195)}… yet`],
-  ])('one that starts names the checks that it has to pass: %j', (checks, startTimeoutMs, said) => {
+  ])('a starting instance lists the checks it must pass: %j', (checks, startTimeoutMs, said) => {
     const desired = buildDesired({ checks, startTimeoutMs } as never);
     const starting = buildActual({ state: 'CLAIMED', cellId: 'a', since: ago(5) });
     const told = explain(stateOf({ desired, actuals: [starting] }), { guid: 'web', index: 0, now });
     expect(told?.summary).toBe(`has been starting on a for 5 s (its image is being pulled, or ${said})`);
   });
-  test('one that starts says what it does meanwhile', () => {
+  test('suggests following the logs of a starting instance', () => {
     const starting = buildActual({ state: 'CLAIMED', cellId: 'a', since: ago(5) });
     expect(summaryOf(starting)?.instances[0]?.hint).toBe('follow its logs: skep logs -f web/0');
   });
@@ -254,7 +254,7 @@ describe('an LRP', () => {
   const summary = (desired: DesiredLrp | undefined, actuals: ActualLrp[]) =>
     explain(stateOf({ ...(desired ? { desired } : {}), actuals }), { guid: 'web', now })?.summary;
 
-  test('says how many run, and what keeps the first of the others', () => {
+  test('reports how many instances are running, and the first problem among the rest', () => {
     expect(summary(buildDesired({ instances: 2 }), [running(0), running(1)])).toBe(
       'all 2 instances are running',
     );
@@ -292,7 +292,7 @@ describe('an LRP', () => {
     expect(ask).toThrow('valid indexes: 0');
   });
 
-  test('one that has gone is known from the journal, an unknown one not at all', () => {
+  test('is explained from the event log once removed, and not at all if unknown', () => {
     const state = stateOf({ events: ['web', 'web/0', 'webs'] });
     const why = explain(state, { guid: 'web', now });
     expect(why?.summary).toBe('"web" no longer exists. Last event, 1 min ago: event 1');
@@ -357,7 +357,7 @@ test.each([
 describe('an instance that waits for another', () => {
   const leaving = (presence: 'SUSPECT' | 'EVACUATING', cellId: string) =>
     buildActual({ state: 'RUNNING', cellId, since: ago(9), updatedAt: ago(5), presence });
-  test('on a cell that it leaves names what its replacement does', () => {
+  test("reports its replacement's status while evacuating", () => {
     const { summary } = explainInstance(
       { cells: new Map(), leader: {} },
       leaving('EVACUATING', 'a'),
@@ -368,7 +368,7 @@ describe('an instance that waits for another', () => {
       'keeps running on a until its replacement is ready; its replacement has been starting on b',
     );
   });
-  test('in a storm says so, and how to end it', () => {
+  test('reports a mass host failure and how to confirm it', () => {
     const lost = { zone: 'z1', lostAt: now };
     const value = rosterSchema.parse({ v: 1, cells: { a: lost, b: lost, c: lost } });
     const told = explainInstance(
@@ -382,7 +382,7 @@ describe('an instance that waits for another', () => {
     );
     expect(told.hint).toContain('skep brain confirm-loss');
   });
-  test('for its cell to stop it says when that is late', () => {
+  test('reports when its cell is late stopping it', () => {
     const retire = { reason: 'scaled to 0', since: ago(700), overdueAt: now };
     const lrp = buildActual({ state: 'RUNNING', cellId: 'a', retire });
     const told = explainInstance({ cells: new Map(), leader: {} }, lrp, undefined, now);
@@ -393,7 +393,7 @@ describe('an instance that waits for another', () => {
   });
 });
 
-test('a service lacks an address when others have taken all', () => {
+test('reports when no service address is left', () => {
   const lrp = buildDesired({ ports: [80], instances: 1 });
   const running = buildActual({ state: 'RUNNING', cellId: 'a', routable: true });
   const taken = (count: number): asked.WhyState['services'] => {

@@ -1,6 +1,6 @@
 /**
- * The answer of `skep why`: why something runs, does not run, or runs where it does. All facts come from the records
- * and from the cells. Nothing is guessed.
+ * Builds the `skep why` response: why something is or is not running, and why it runs where it does. Uses only facts
+ * from records and cells.
  */
 
 import { SkepError } from '../../base/core/errors.ts';
@@ -60,19 +60,22 @@ export interface WhyQuestion {
   readonly now: Millis;
   /** The restart or update of the LRP, if there is one. */
   readonly rollout?: RolloutView | undefined;
-  /** What autoscaling does with the LRP. */
+  /** A description of the LRP's autoscaling status. */
   readonly scaling?: string | undefined;
-  /** Which volumes decide where it runs. */
+  /** A description of how volumes restrict its placement. */
   readonly homes?: string | undefined;
-  /** What cells said about their instances just now, by instance guid. */
+  /** Current activity reported by cells, by instance GUID. */
   readonly told?: ReadonlyMap<string, ActivityAnswer> | undefined;
 }
 
 const eventsMax = 50;
-/** A longer list helps nobody. Instances that do not run come first. */
+/** Caps the list at a useful length. Instances that are not running come first. */
 const instancesMax = 200;
 
-/** Undefined when nobody knows the name, not even the event log. Throws `ResourceNotFound` for an unknown index. */
+/**
+ * Returns undefined if the name is in neither the state nor the event log. Throws `ResourceNotFound` for an unknown
+ * index.
+ */
 export function explain(state: WhyState, question: WhyQuestion): Why | undefined {
   const { guid, index } = question;
   const subject = index === undefined ? guid : instanceName(guid, index);
@@ -107,7 +110,7 @@ function taskPart(state: WhyState, task: Task | undefined): Pick<Why, 'task'> {
 
 type Instance = Why['instances'][number];
 
-/** The same for programs, so that they need not read the sentence. */
+/** The cell's report as structured data, so that programs need not parse the summary. */
 function toldOf({ told }: WhyQuestion, { instanceGuid }: ActualLrp): Pick<Instance, 'doing' | 'silence'> {
   const { doing, silence } = (instanceGuid === undefined ? undefined : told?.get(instanceGuid)) ?? {};
   return { ...(doing === undefined ? {} : { doing }), ...(silence === undefined ? {} : { silence }) };

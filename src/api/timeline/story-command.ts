@@ -1,4 +1,6 @@
-/** The command that tells a story. It means the same in every time zone and on every later day. */
+/**
+ * Builds a `skep why --at` command. It uses an absolute UTC time, so it works in any time zone and on any later day.
+ */
 import { shellWord } from '../../base/core/text.ts';
 
 /** In the order in which a name is looked up. */
@@ -12,7 +14,7 @@ export interface StoryQuestion {
   readonly at: number;
 }
 
-/** `2026-03-01T03:12:05Z`. It rounds up, so that what happened at `at` is over by then. */
+/** Formats a time as `2026-03-01T03:12:05Z`, rounding up so that events at `at` are included. */
 export const timeWord = (at: number): string =>
   `${new Date(Math.ceil(at / 1_000) * 1_000).toISOString().slice(0, -5)}Z`;
 

@@ -12,17 +12,17 @@ import type { Change, Story } from './story-shapes.ts';
 
 export interface PageLine {
   readonly text: string;
-  /** `table`: do not wrap it. `log`: a workload wrote it. */
+  /** `table` lines must not be wrapped. `log` lines are workload output. */
   readonly role?: 'title' | 'bad' | 'table' | 'log';
 }
 
 interface Clock {
-  /** `03:12:04`, with the date on another day than that of the story. */
+  /** `03:12:04`, with the date if it differs from the report's. */
   readonly time: (at: number) => string;
   readonly minute: (at: number) => string;
 }
 
-/** @param offsetMinutes `Date.getTimezoneOffset` of the reader, at a time */
+/** @param offsetMinutes returns the reader's `Date.getTimezoneOffset` at a given time */
 export function storyPage(story: Story, offsetMinutes: (at: number) => number): PageLine[] {
   const local = (at: number): string =>
     new Date(at - offsetMinutes(at) * 60_000).toJSON()?.slice(0, 19).replace('T', ' ') ?? '-';
@@ -155,7 +155,7 @@ function eventLines(events: readonly ClusterEvent[], more: number, clock: Clock,
   ];
 }
 
-/** @param of the subject of the page. Its changes need no name */
+/** @param of the page's subject, whose name is omitted from its own changes */
 function eventWords(event: ClusterEvent, of: string | undefined): string {
   const { type, subject, actor, cellId, count } = event;
   const text = clipped(eventText(event), 240);
@@ -174,7 +174,7 @@ function eventWords(event: ClusterEvent, of: string | undefined): string {
   return plain[type] ?? `${name}${type === 'lrp.changed' ? changeWords(event, text) : text}${byText(actor)}`;
 }
 
-/** The message of an update has the names of fields in the API. */
+/** Rewords an update event, whose stored message uses API field names. */
 function changeWords(event: ClusterEvent, text: string): string {
   const { definition, differences = [], moreDifferences = 0 } = eventFacts(event);
   if (differences.length === 0) return text;

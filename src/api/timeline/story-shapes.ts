@@ -1,4 +1,4 @@
-/** The answer behind `skep why --at`. Its sentences have moments: pass them through `withTimes`. */
+/** Response schemas for `skep why --at`. The sentences contain timestamps, so pass them through `withTimes`. */
 import { z } from 'zod';
 import { clusterEventSchema } from '../../model/event.ts';
 import { seriesSchema } from '../metrics/history-shapes.ts';
@@ -16,7 +16,10 @@ export const storyQuerySchema = z.object({
 
 const pastStateSchema = z.object({
   name: z.string(),
-  /** `running`, `unready`, `starting`, `waiting`, `crashed`, `stopped`, `lost`, `completed`, `failed` or `cancelled`; a cell is `present` or `lost`. */
+  /**
+   * `running`, `unready`, `starting`, `waiting`, `crashed`, `stopped`, `lost`, `completed`, `failed` or `cancelled`. A
+   * host is `present` or `lost`.
+   */
   state: z.string(),
   since: z.number(),
   cellId: z.string().optional(),
@@ -27,11 +30,11 @@ const changeSchema = z.object({
   at: z.number(),
   by: z.string().optional(),
   text: z.string(),
-  /** The definition that an update leads to. */
+  /** The update's target version. */
   definition: z.number().optional(),
   differences: z.array(differenceSchema),
   moreDifferences: z.number(),
-  /** The last smaller changes after it, a bad end of it, and commands that people ran in the instances. */
+  /** Later events: recent minor changes, any failure of this change, and commands that users ran in the instances. */
   later: z.array(clusterEventSchema),
 });
 export type Change = Readonly<z.infer<typeof changeSchema>>;
@@ -40,18 +43,20 @@ export const storySchema = z.object({
   subject: z.string(),
   kind: z.enum(storyKinds),
   at: z.number(),
-  /** `calm`: no trouble is on record around that time. `unknown`: the events of that time are gone. */
+  /** `calm`: no problems were recorded around that time. `unknown`: events from that time are no longer retained. */
   verdict: z.enum(['trouble', 'calm', 'unknown']),
   /** The conclusion, in a few sentences. */
   summary: z.array(z.string()),
-  /** Each instance, the task or the cell at `at`, as far as events and records show it. At most 100. */
+  /** The state of each instance, the task or the host at `at`, according to events and records. At most 100. */
   states: z.array(pastStateSchema),
-  /** The crash, loss or failure that is nearest to `at`. What follows is about its time, or else about `at`. */
+  /**
+   * The crash, loss or failure closest to `at`. The remaining fields refer to its time, or to `at` if there is none.
+   */
   incident: clusterEventSchema.optional(),
   change: changeSchema.optional(),
-  /** As the workload wrote them, without secrets. Escape them before they reach a terminal. */
+  /** The workload's raw output, with secrets masked. Escape it before printing to a terminal. */
   lines: z.array(z.object({ at: z.number(), name: z.string(), stream: z.string(), text: z.string() })),
-  /** The minutes before, of the instance, the task or the cell. */
+  /** Metrics for the instance, task or host in the preceding minutes. */
   usage: seriesSchema.optional(),
   host: z
     .object({
@@ -60,7 +65,7 @@ export const storySchema = z.object({
       since: z.number(),
       until: z.number(),
       usage: seriesSchema.optional(),
-      /** Those that used the most memory or CPU in the same minutes. */
+      /** The workloads that used the most memory or CPU in the same period. */
       neighbours: z.array(seriesSchema),
       events: z.array(clusterEventSchema),
       moreEvents: z.number(),
@@ -69,7 +74,7 @@ export const storySchema = z.object({
   /** What Skep did, and what else followed. */
   events: z.array(clusterEventSchema),
   moreEvents: z.number(),
-  /** What the answer lacks, and why. */
+  /** What is missing from the report, and why. */
   missing: z.array(z.string()),
   /** Commands that show more. */
   next: z.array(z.string()),

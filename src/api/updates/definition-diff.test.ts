@@ -1,4 +1,4 @@
-/** The words for what differs between two definitions. */
+/** Tests the descriptions of differences between definitions. */
 import { expect, test } from 'vitest';
 import { buildDesired } from '../../../test/kit/builders.ts';
 import type { DesiredLrpInput } from '../../model/desired-lrp.ts';
@@ -44,18 +44,18 @@ test.each<[Partial<DesiredLrpInput>, Partial<DesiredLrpInput>, string[]]>([
   [{}, { placement: { sticky: true, maxPerCell: 1 } }, ['sticky no → yes', 'max per host no limit → 1']],
   [{ expose: [{ port: 53, protocol: 'udp' }] }, { expose: [{ port: 80 }] }, ['exposed ports 53/udp → 80']],
   [{}, { fixedPorts: [{ containerPort: 80, hostPort: 8_080 }] }, ['host ports none → 80:8080']],
-])('from %j to %j', (before, after, expected) => {
+])('describes the change from %j to %j', (before, after, expected) => {
   expect(texts(before, after)).toEqual(expected);
 });
 
-test('a name that got a new image shows its digests', () => {
+test('shows digests when a tag points to a new image', () => {
   const of = (digit: string) => buildDesired({ image: 'web:1', imageDigest: `sha256:${digit.repeat(64)}` });
   expect(differencesOf(of('a'), of('b')).map(differenceText)).toEqual([
     'image web:1 (sha256:aaaaaaaaaaaa) → web:1 (sha256:bbbbbbbbbbbb)',
   ]);
 });
 
-test('of a long text the part that differs is shown', () => {
+test('shows only the differing part of a long value', () => {
   const env = (value: string) => ({ env: [{ name: 'LONG', value }] });
   const [text = ''] = texts(env('x'.repeat(5_000)), env(`${'x'.repeat(4_999)}y`));
   expect(text).toBe(`env LONG …${'x'.repeat(21)} → …${'x'.repeat(20)}y`);

@@ -1,4 +1,4 @@
-/** What differs between two definitions, in words. Plans, the history and the terminal UI all show this text. */
+/** Describes the differences between two definitions, for plans, the history and the terminal UI. */
 
 import { shellWord } from '../../base/core/text.ts';
 import type { Check } from '../../model/check.ts';
@@ -18,8 +18,8 @@ import { healthcheckText, optionFacts } from '../workloads/option-facts.ts';
 import { changedStepsText, stepsText } from '../workloads/steps-text.ts';
 
 /**
- * The definition that this one replaced: the newest before it that did not fail. `definitions` has the newest first.
- * Undefined: there is none.
+ * Returns the definition that `before` replaced: the newest earlier one that did not fail, if any. `definitions` is
+ * ordered newest first.
  */
 export function definitionBefore<T extends Pick<Definition, 'number' | 'failed'>>(
   definitions: readonly T[],
@@ -28,10 +28,10 @@ export function definitionBefore<T extends Pick<Definition, 'number' | 'failed'>
   return definitions.find(({ number, failed }) => number < before && failed === undefined);
 }
 
-/** Texts by the name of their field. */
+/** Display values by field name. */
 type Facts = ReadonlyMap<string, string>;
 
-/** In the order in which people look for them. Empty: nothing differs. */
+/** Returns the differences, most relevant first. */
 export function differencesOf(before: Defined, after: Defined): Difference[] {
   return [
     ...ownDifferences(withoutSidecars(before), withoutSidecars(after)),
@@ -39,7 +39,7 @@ export function differencesOf(before: Defined, after: Defined): Difference[] {
   ];
 }
 
-/** A new sidecar is one line. One that stays has a line for each field, such as `sidecar vpn env COUNTRY`. */
+/** A new sidecar gets one line. An existing one gets a line per changed field, such as `sidecar vpn env COUNTRY`. */
 function sidecarDifferences(before: Defined, after: Defined): Difference[] {
   const [old, fresh] = [before.sidecars ?? [], after.sidecars ?? []];
   const namesIn = (list: readonly Sidecar[], other: readonly Sidecar[]) =>
@@ -95,7 +95,7 @@ const fieldTexts = new Map([
   ['most per cell', 'max per host'],
 ]);
 
-/** The `field` of a difference, for people. Programs read it too, so the answer keeps its first name. */
+/** The display name of a difference's `field`. The API keeps the original names because programs depend on them. */
 export const fieldText = (field: string): string => fieldTexts.get(field) ?? field;
 
 /** `image nginx:1.26 → nginx:1.27`, `env LOG_LEVEL added: debug`, `label team removed`. */
@@ -125,8 +125,8 @@ const rankOf = (field: string): number => {
 };
 
 /**
- * Variables and labels are facts of their own, so that one can be added or removed. Everything else always has a text.
- * The values of secrets must never come in here.
+ * Each variable and label is a separate entry, so it can be added or removed. All other fields always have a value.
+ * Never include secret values here.
  */
 export function factsOf(defined: Defined): Facts {
   const { action, placement, image, imageDigest, cpuMilli, maxPids } = defined;
@@ -215,13 +215,13 @@ const listText = (items: readonly (string | number)[]): string =>
 const sizeText = (mb: number): string =>
   mb === 0 ? noLimit : mb % 1_024 === 0 ? `${mb / 1_024} GiB` : `${mb} MiB`;
 
-/** A name can get a new image, so the beginning of the digest is shown too. */
+/** Includes a short digest, because a tag can point to a new image. */
 const imageText = (image: string, digest: string | undefined): string =>
   digest === undefined || image.includes('@')
     ? image
     : `${image} (${digest.slice(0, 'sha256:'.length + 12)})`;
 
-/** Exact, so that each change shows. */
+/** Not rounded, so that every change is visible. */
 function timeText(ms: number): string {
   if (ms % 60_000 === 0 && ms > 0) return `${ms / 60_000} min`;
   return ms % 1_000 === 0 ? `${ms / 1_000} s` : `${ms} ms`;
@@ -230,7 +230,7 @@ function timeText(ms: number): string {
 const commandText = (args: readonly string[]): string =>
   args.length === 0 ? ofImage : args.map(shellWord).join(' ');
 
-/** As in `skep run --check`, with the values that are not the usual ones. */
+/** Formats a check as in `skep run --check`, omitting default values. */
 function checkText(check: Check): string {
   const { kind, timeoutMs, intervalMs, failures } = check;
   const pace = [
@@ -249,7 +249,7 @@ function checkText(check: Check): string {
 const shownMax = 200;
 const contextChars = 20;
 
-/** Cuts long texts so that the first difference is in sight. */
+/** Truncates long values so that the first difference stays visible. */
 function shortened(before: string | undefined, after: string | undefined): Omit<Difference, 'field'> {
   let from = 0;
   if (before !== undefined && after !== undefined && Math.max(before.length, after.length) > shownMax) {

@@ -1,4 +1,4 @@
-/** Routes that replace instances a few at a time, and how far that is. */
+/** Routes for rolling updates, restarts and rebalancing. */
 import { z } from 'zod';
 import { definitionNumberSchema, definitionSchema } from '../../model/definition.ts';
 import { processGuidSchema } from '../../model/ids.ts';
@@ -8,7 +8,7 @@ import { paths } from '../paths.ts';
 import { planSchema } from '../status/plan-shapes.ts';
 import { updateShape } from './update-shapes.ts';
 
-/** All records of one request are written together, and the store limits that. */
+/** A request's records are written in one transaction, whose size is limited. */
 export const restartLrpsMax = 50;
 
 export const rolloutViewSchema = z.object({
@@ -20,7 +20,7 @@ export const rolloutViewSchema = z.object({
   at: z.number(),
   /** How many instances may be replaced at one time. */
   atOnce: z.number().int(),
-  /** How many instances are new, of how many. */
+  /** Number of instances replaced so far. `of` is the total. */
   done: z.number().int(),
   of: z.number().int(),
   /** Instances that have no container, so there is nothing to replace. */
@@ -28,31 +28,31 @@ export const rolloutViewSchema = z.object({
   /** Indexes that are being replaced now. */
   turns: z.array(z.number().int()),
   /**
-   * `preparing` (the command before an update runs), `replacing`, `canary` (it waits for an operator), `watching` (all
-   * are new), `paused`, `returning` or `ended`. Absent: the server is older.
+   * `preparing` (running the pre-update command), `replacing`, `canary` (awaiting approval), `watching` (monitoring the
+   * new instances), `paused`, `returning` (rolling back) or `ended`. Omitted by older servers.
    */
   phase: z.string().optional(),
-  /** The definition that the LRP returns to when an update fails. Absent for a restart. */
+  /** The version to roll back to if the update fails. Omitted for a restart. */
   from: definitionNumberSchema.optional(),
-  /** The definition of the update. Absent for a restart. */
+  /** The update's target version. Omitted for a restart. */
   to: definitionNumberSchema.optional(),
   /** The task that runs before any instance is replaced. */
   before: z.string().optional(),
-  /** The cells that get the new images now, while the old instances run on. */
+  /** Hosts that are fetching the new images while the old instances keep running. */
   preparingOn: z.array(z.string()).optional(),
-  /** While the new instances are watched: when that ends. */
+  /** End of the monitoring period, while new instances are being monitored. */
   until: z.number().optional(),
   /** When it ended. Absent while it is in progress. */
   endedAt: z.number().optional(),
-  /** Why it ended, returns or waits before everything is replaced. `code` is for programs. */
+  /** Why the rollout stopped early, is rolling back or is waiting. `code` is machine-readable. */
   problem: rolloutProblemSchema.optional(),
-  /** When it returns: which volumes the new definition may have changed, and how to return them too. */
+  /** After a rollback starts, which volumes the new version may have changed and how to roll them back too. */
   data: z.string().optional(),
 });
 export type RolloutView = z.infer<typeof rolloutViewSchema>;
 
 export const definitionViewSchema = definitionSchema.extend({
-  /** `true`: the LRP should run this one. */
+  /** True if this is the service's desired version. */
   isWanted: z.boolean(),
   /** How many instances run it. */
   instances: z.number().int(),
@@ -72,11 +72,11 @@ export const rolloutRoutes = {
       revision: z.number(),
       /** The definition that should run now. */
       definition: definitionNumberSchema,
-      /** The fields that differ from the definition before. Empty: nothing has changed. */
+      /** The fields that differ from the previous version. Empty if nothing changed. */
       fields: z.array(z.string()),
-      /** The update that has begun. Absent: there was nothing to replace. */
+      /** ID of the started update. Omitted if there was nothing to replace. */
       id: z.string().optional(),
-      /** What somebody should know about it. */
+      /** Notes for the user about the update. */
       notes: z.array(z.string()).optional(),
     }),
   },
@@ -122,7 +122,7 @@ export const rolloutRoutes = {
     response: z.object({
       revision: z.number(),
       restarts: z.array(z.object({ guid: z.string(), id: z.string() })),
-      /** What somebody should know, such as data that a new instance may not find. */
+      /** Notes for the user, such as data that a new instance may not find. */
       notes: z.array(z.string()).optional(),
     }),
   },

@@ -1,4 +1,4 @@
-/** What people read about an update: each phase has a sentence, and a command where one helps. */
+/** Tests the status text and suggested command for each update phase. */
 import { expect, test } from 'vitest';
 import type { RolloutView } from './rollout-routes.ts';
 import { needOf, rolloutText } from './rollout-text.ts';
@@ -63,7 +63,7 @@ test.each<[Partial<RolloutView>, string | undefined, string]>([
   expect([needOf(rollout), rolloutText('web', rollout)]).toEqual([need, text]);
 });
 
-test('a restart has no definitions', () => {
+test('restart messages do not mention versions', () => {
   const { from: _from, to: _to, ...restart } = { ...view, kind: 'restart' };
   expect(rolloutText('web', restart)).toBe(
     'the restart is in progress: 1 of 3 instances replaced. To cancel it: skep cancel web',

@@ -1,6 +1,5 @@
 /**
- * What a restart, an update or a rollback is doing, why it waits or has failed, and the command that helps. `skep why`
- * and `skep status` say it.
+ * Describes the status of a restart, update or rollback, with a suggested command, for `skep why` and `skep status`.
  */
 
 import { atText } from '../moments.ts';
@@ -10,10 +9,10 @@ import type { RolloutView } from './rollout-routes.ts';
 export const rolloutName = ({ kind, to }: Pick<RolloutView, 'kind' | 'to'>): string =>
   to === undefined ? `the ${kind}` : `the ${kind} to version ${to}`;
 
-/** An operator must decide, or should know that it failed. */
+/** Whether a rollout awaits an operator's decision or has failed. */
 export type RolloutNeed = 'waits' | 'failed' | undefined;
 
-/** Problems that an operator made, so that nobody needs to hear of them. */
+/** Outcomes that an operator requested, which need no notification. */
 const expected: ReadonlySet<string> = new Set(['stopped', 'aborted']);
 
 export function needOf({ phase, problem }: Pick<RolloutView, 'phase' | 'problem'>): RolloutNeed {
@@ -25,7 +24,7 @@ export function needOf({ phase, problem }: Pick<RolloutView, 'phase' | 'problem'
 export const preparingText = (cells: readonly string[]): string =>
   `the old instance keeps running until the image is available on ${cells.join(', ')}`;
 
-/** One sentence. '' when it has ended as somebody wished. */
+/** Returns one sentence, or '' if the rollout ended as intended. */
 export function rolloutText(guid: string, rollout: RolloutView): string {
   const { phase, from, to, done, of, problem, before, until } = rollout;
   const name = rolloutName(rollout);

@@ -1,14 +1,14 @@
-/** What differs between two definitions, for everybody who may read events. */
+/** Differences between two definitions, redacted for anyone who can read events. */
 import type { Defined } from '../../model/definition.ts';
 import { hidden } from '../../model/shown-command.ts';
 import type { Difference } from '../status/plan-shapes.ts';
 import { hiddenDifference, withoutValues } from '../workloads/hidden-values.ts';
 import { differencesOf } from './definition-diff.ts';
 
-/** So many fit an event, and a page. */
+/** The number that fits in an event and on a page. */
 export const shownDifferencesMax = 12;
 
-/** It names each field that differs. The values come only from what a viewer gets of the definitions. */
+/** Lists every changed field, but takes values only from the redacted definitions. */
 export function shownDifferences(before: Defined, after: Defined): Difference[] {
   const shown = differencesOf(withoutValues(before) as Defined, withoutValues(after) as Defined);
   return differencesOf(before, after).map(({ field, before: old, after: fresh }) =>

@@ -1,4 +1,4 @@
-/** What an update asks for. The route that begins it and the plan of it have the same fields. */
+/** The fields of an update request, shared by `startUpdate` and its plan. */
 import { z } from 'zod';
 import { defaults } from '../../model/defaults.ts';
 import { definitionNumberSchema } from '../../model/definition.ts';

@@ -12,21 +12,24 @@ export interface ViewColumn {
    * `percent`: 0 to 100, or more for several cores. `health`: a `Severity`; sorted by it, what is broken comes first.
    */
   readonly format: 'text' | 'count' | 'mb' | 'age' | 'until' | 'percent' | 'yesno' | 'state' | 'health';
-  /** 1 is always shown. The largest numbers disappear first when there is little room. 9 is shown only on request. */
+  /**
+   * Priority 1 is always shown, and higher numbers are dropped first on narrow screens. Priority 9 is shown only on
+   * request.
+   */
   readonly priority: number;
   /** Smallest and largest width in characters. */
   readonly width: readonly [number, number];
-  /** The column with the whole of which this counts a part: `2/3`. */
+  /** The column that holds the total, for display as `2/3`. */
   readonly of?: string;
-  /** From these values on, the number itself needs a look or is broken. */
+  /** Thresholds at which the value is highlighted as a warning or an error. */
   readonly alarm?: { readonly warn: number; readonly bad?: number };
-  /** A percentage that is drawn as a bar where there is room. */
+  /** Draws the percentage as a bar if there is enough space. */
   readonly bar?: true;
-  /** Left out below this width of the list. */
+  /** The minimum list width at which the column is shown. */
   readonly from?: number;
-  /** The reason why a row is broken covers it, as it covers metrics. */
+  /** An unhealthy row's reason may cover this column, as it does metrics. */
   readonly givesWay?: true;
-  /** When something happened: shown as the time of the day. */
+  /** Shows the timestamp as a time of day. */
   readonly isMoment?: true;
 }
 
@@ -39,12 +42,12 @@ const column = (
   max = min,
 ): ViewColumn => ({ id, title, format, priority, width: [min, max] });
 
-/** What runs uses now, as its cell measures it. Null: the cell does not tell. Memory is without the page cache. */
+/** Current usage as measured by the cell, or null if not reported. Memory excludes the page cache. */
 const used = [
   /** 100 is one core. */
   column('cpu', 'CPU%', 'percent', 9, 4, 5),
   column('memoryUsedMb', 'MEM', 'mb', 9, 5),
-  /** Of its own limit. Of several instances, the fullest one. */
+  /** Relative to the memory limit. For several instances, the highest value. */
   { ...column('memoryLimitPercent', 'MEM%', 'percent', 9, 4), alarm: { warn: 90 } },
 ] as const;
 
@@ -61,20 +64,20 @@ export const metricColumns: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * `health` is for the sign and the order. `why` is short and begins with the cause. It is empty when there is nothing to
- * say; a start that is simply on its way is `ok`, but has one. `timedWhy` of row-health.ts adds the times.
+ * `health` determines the status icon and sort order. `why` is a short reason, cause first, or empty. A normal start is
+ * `ok` but still has a reason. `timedWhy` in row-health.ts adds the times.
  */
 const verdict = [
   column('health', 'HEALTH', 'health', 9, 6),
   column('why', 'WHY', 'text', 9, 16, 200),
 ] as const;
 
-/** When the next start of something that crashed is due. */
+/** When a crashed instance will next be restarted. */
 const retryAt = column('retryAt', 'RETRY', 'until', 9, 5);
 
 /**
- * Everything that can be asked for. The first column names the row. The order counts: where two columns have the same
- * title, filters and sorting mean the first one, as they did in earlier releases.
+ * All available columns. The first one names the row. Order matters: if two columns share a title, filters and sorting
+ * use the first, as in earlier releases.
  */
 export const viewColumns: Readonly<Record<ViewKind, readonly ViewColumn[]>> = {
   cells: [
@@ -97,7 +100,7 @@ export const viewColumns: Readonly<Record<ViewKind, readonly ViewColumn[]>> = {
     column('reason', 'REASON', 'text', 3, 8, 80),
     column('since', 'AGE', 'age', 2, 4, 5),
     ...verdict,
-    // What the whole host uses, and not what is reserved. CPU: of all cores together.
+    // Actual host usage, as opposed to reservations. CPU is across all cores.
     column('hostCpuPercent', 'HOST-CPU', 'percent', 9, 8),
     column('hostMemoryPercent', 'HOST-MEM', 'percent', 9, 8),
     { ...column('hostDiskPercent', 'HOST-DISK', 'percent', 9, 9), alarm: { warn: 85, bad: 95 } },
@@ -167,9 +170,9 @@ export const viewColumns: Readonly<Record<ViewKind, readonly ViewColumn[]>> = {
     column('address', 'ADDRESS', 'text', 1, 10, 15),
     { ...column('ready', 'READY', 'count', 1, 5, 11), of: 'desired' },
     column('desired', 'WANT', 'count', 4, 5, 7),
-    /** `8080->80` answers on port 8080 of every host. */
+    /** `8080->80` is published on port 8080 of every host. */
     { ...column('ports', 'PORTS', 'text', 3, 8, 30), givesWay: true },
-    /** What programs of its application connect to. */
+    /** The address that other services in the application connect to. */
     column('connect', 'CONNECT', 'text', 9, 8, 40),
     column('lrp', 'LRP', 'text', 9, 10, 48),
     column('state', 'STATE', 'state', 9, 9),
@@ -183,7 +186,7 @@ export const viewColumns: Readonly<Record<ViewKind, readonly ViewColumn[]>> = {
     column('message', 'MESSAGE', 'text', 1, 20, 400),
     column('cell', 'CELL', 'text', 3, 8, 32),
     column('actor', 'WHO', 'text', 4, 8, 32),
-    /** Of an alert: `lrp:web`, `cell:host-a`. */
+    /** An alert's subject, such as `lrp:web` or `cell:host-a`. */
     column('about', 'ABOUT', 'text', 9, 8, 40),
     column('why', 'WHY', 'text', 9, 16, 200),
   ],
@@ -191,7 +194,10 @@ export const viewColumns: Readonly<Record<ViewKind, readonly ViewColumn[]>> = {
 
 type Shown = readonly [id: string, priority: number, change?: Partial<ViewColumn>];
 
-/** Name, metrics, reason: the same in every list. On a narrow screen the largest priorities disappear first. */
+/**
+ * Every list shows the name, metrics and reason in that order. Higher priority numbers are dropped first on narrow
+ * screens.
+ */
 const metricsAndReason: readonly Shown[] = [
   ['cpu', 4],
   ['memoryUsedMb', 6],
@@ -260,17 +266,14 @@ const shown: Readonly<Record<ViewKind, readonly Shown[]>> = {
   ],
 };
 
-/** What is asked for, and not what is used: the older columns of memory. */
+/** Display titles for older columns that show reservations instead of usage. */
 const renamed: Readonly<Partial<Record<ViewKind, Readonly<Record<string, string>>>>> = {
   cells: { memoryPercent: 'RESERVED%', memoryUsedMb: 'RESERVED', diskPercent: 'DISK-RES%' },
   lrps: { memoryMb: 'RESERVED' },
   tasks: { memoryMb: 'RESERVED' },
 };
 
-/**
- * The columns as the terminal UI shows them. Those with priorities below 9 come first, and are there until somebody
- * chooses others.
- */
+/** The columns as shown in the terminal UI. Those with a priority below 9 come first and are visible by default. */
 export const listColumns: Readonly<Record<ViewKind, readonly ViewColumn[]>> = {
   cells: arranged('cells'),
   lrps: arranged('lrps'),
@@ -293,7 +296,7 @@ function arranged(kind: ViewKind): readonly ViewColumn[] {
   ];
 }
 
-/** `bad` needs somebody. `warn` is not finished. `idle` rests on purpose. */
+/** `bad` needs attention, `warn` is in progress, and `idle` is intentionally inactive. */
 export type Severity = 'ok' | 'warn' | 'bad' | 'idle';
 
 const lrpStates = {

@@ -20,13 +20,13 @@ export const viewQuerySchema = z.strictObject({
       cell: z.string().optional(),
       domain: z.string().optional(),
       subject: z.string().optional(),
-      /** Only LRPs of applications, those that are not well, and others until there are this many. */
+      /** Includes only application services and unhealthy services, then others up to this total. */
       overview: z.number().int().min(0).max(windowRowsMax).optional(),
     })
     .default({}),
-  /** The text after `/`. core/view-filter.ts explains it. '': everything. */
+  /** The filter typed after `/`; see core/view-filter.ts. An empty string matches everything. */
   filter: z.string().max(1_000).default(''),
-  /** `true`: only rows with a problem. */
+  /** Includes only rows with a problem. */
   faults: z.boolean().default(false),
   sort: z.strictObject({ column: z.string(), descending: z.boolean() }).optional(),
   window: z.strictObject({
@@ -34,8 +34,8 @@ export const viewQuerySchema = z.strictObject({
     count: z.number().int().min(1).max(windowRowsMax),
   }),
   /**
-   * A row to follow. The answer says where it is now. With `centre` the window is placed around it; if the row is gone,
-   * `start` counts.
+   * A row to track, whose position is returned. `centre` centres the window on it, falling back to `start` if the row
+   * is gone.
    */
   anchor: z.strictObject({ key: z.string(), centre: z.boolean().default(false) }).optional(),
 });
@@ -53,7 +53,7 @@ export interface ViewRow {
 
 const scalarSchema = z.union([z.string(), z.number(), z.boolean(), z.null()]);
 
-/** The answer of `GET /v1/view`. All rows are complete. */
+/** The response of `GET /v1/view`. All rows are sent in full. */
 export const viewRowsSchema = z.object({
   type: z.literal('rows'),
   seq: z.number().int(),
@@ -69,7 +69,7 @@ export const viewRowsSchema = z.object({
     .readonly(),
 });
 
-/** A query of the client. Only the newest counts. `seq` rises with each. */
+/** A client query, which supersedes earlier ones. `seq` increases with each query. */
 export const viewRequestSchema = z.strictObject({
   type: z.literal('query'),
   seq: z.number().int().min(0),
@@ -83,16 +83,16 @@ export type ViewMessage =
       /** The `seq` of the query that this answers. */
       readonly seq: number;
       readonly revision: number;
-      /** Why the rows may be old. '' when they are current. */
+      /** Why the rows may be stale. Empty if they are current. */
       readonly stale: string;
-      /** All rows of the list. `matched`: how many pass the filter. */
+      /** The total number of rows. `matched` is how many pass the filter. */
       readonly total: number;
       readonly matched: number;
-      /** Rows by state, without regard to the filter. */
+      /** Row counts by state, ignoring the filter. */
       readonly counts: Readonly<Record<string, number>>;
       /** The position of the first row in the sorted list. */
       readonly start: number;
-      /** The position of the followed row. -1: it is gone. Absent: none is followed. */
+      /** The position of the anchor row, or -1 if it is gone. Omitted if there is no anchor. */
       readonly anchorAt?: number;
       /**
        * In order. A row that has not changed since the last message of the same `seq` is sent as its key only.

@@ -1,6 +1,6 @@
 /**
- * What a server asks of a cell for backups, restores, exports and imports, and how the answers travel. Frames of
- * `stderr` say what the cell is doing. Frames of `stdout` are the answer, and it is complete only with the frame `exit`.
+ * Server requests to a cell for backups, restores, exports and imports. `stderr` frames report progress. `stdout`
+ * frames carry the response, which is complete only after the `exit` frame.
  */
 
 import { z } from 'zod';
@@ -18,12 +18,12 @@ import {
 import { type Control, controlSchema, unpackFrame } from '../cells/stream-frames.ts';
 
 const names = { domain: z.string(), name: z.string(), epoch: z.number().int() };
-/** With the active copy. */
+/** A volume and its active copy. */
 const volume = z.object({ id: drawnIdSchema, data: drawnIdSchema, ...names });
 /** A set that does not exist yet. */
 const set = z.object({ id: drawnIdSchema, volumeId: drawnIdSchema, ...names });
 const repository = repositorySchema;
-/** Directories below the data in which an image has a `VOLUME`. The cell answers which of them the set `lacks`. */
+/** Subdirectories that hold an image `VOLUME`. The cell reports those missing from the set in `lacks`. */
 const joined = z.array(z.string()).optional();
 
 const partSchema = z.object({
@@ -53,14 +53,14 @@ const source = z.union([z.object({ repository, backupId: backupIdSchema }), copy
 export type FileSource = z.infer<typeof source>;
 
 export const backupAskSchema = z.discriminatedUnion('action', [
-  /** Answers `fileListSchema`. `changedSince` applies only to a copy. */
+  /** Responds with `fileListSchema`. `changedSince` applies only to a copy. */
   z.object({
     action: z.literal('listFiles'),
     source,
     path: volumePathSchema,
     changedSince: z.number().optional(),
   }),
-  /** Answers a `DownloadHeader`, and then the data. */
+  /** Responds with a `DownloadHeader`, followed by the data. */
   z.object({
     action: z.literal('download'),
     source,
@@ -68,13 +68,13 @@ export const backupAskSchema = z.discriminatedUnion('action', [
     /** Limits a copy's directory to these entries and their parents. */
     only: z.array(z.string()).optional(),
   }),
-  /** Answers `listingSchema`. */
+  /** Responds with `listingSchema`. */
   z.object({ action: z.literal('listBackups'), repository }),
-  /** Answers `madeSchema`. */
+  /** Responds with `madeSchema`. */
   z.object({ action: z.literal('backUp'), ...partSchema.shape, pauseLimitMs: z.number() }),
-  /** The same for several volumes in one pause. Answers a list of `madeSchema`. */
+  /** Backs up several volumes in one pause. Responds with a list of `madeSchema`. */
   z.object({ action: z.literal('backUpTogether'), parts: z.array(partSchema), pauseLimitMs: z.number() }),
-  /** Writes an image of the engine into `TARGET/images`. `names` get into the tar. */
+  /** Backs up a local image to `TARGET/images`. `names` are stored in the archive. */
   z.object({
     action: z.literal('backUpImage'),
     repository,
@@ -84,33 +84,36 @@ export const backupAskSchema = z.discriminatedUnion('action', [
   }),
   /** Checks the repository's structure without reading file contents. */
   z.object({ action: z.literal('checkBackups'), repository }),
-  /** Applies the rule of retention. With `verifyPercent` it frees space and verifies the repository. */
+  /** Applies the retention policy. With `verifyPercent`, also frees space and verifies the repository. */
   z.object({
     action: z.literal('tidyBackups'),
     volume,
     repository,
     keep: retentionSchema,
     verifyPercent: z.number().optional(),
-    /** These stay, because a backup of the cluster names them. */
+    /** Backups exempt from retention, such as those that a cluster backup references. */
     spared: z.array(backupIdSchema).optional(),
   }),
-  /** Fills the set, and leaves it incomplete. So the cell deletes it by itself if the job never resumes. */
+  /** Fills the set but leaves it marked incomplete, so the cell deletes it automatically if the job never resumes. */
   z.object({
     action: z.literal('fetchBackup'),
     set,
     repository,
     backupId: backupIdSchema,
     joined,
-    /** Its size, which saves the host a listing. */
+    /** The backup's size, so that the host need not list the repository. */
     bytes: z.number().optional(),
   }),
-  /** The same from the frames of `stdin`, which end with `endInput`. */
+  /** Like `fetchBackup`, but reads the data from `stdin` frames until `endInput`. */
   z.object({ action: z.literal('import'), set, hostPath: z.string().optional() }),
-  /** Marks the set as complete, if no container here uses the volume. With `mustBeWhole`, only if it lacks nothing. */
+  /**
+   * Marks the set as complete if no local container uses the volume. With `mustBeWhole`, also requires all `joined`
+   * directories.
+   */
   z.object({ action: z.literal('completeSet'), set, joined, mustBeWhole: z.boolean().optional() }),
-  /** Answers `measuredSchema`. */
+  /** Responds with `measuredSchema`. */
   z.object({ action: z.literal('measure'), volumes: z.array(volume) }),
-  /** Fills each set from its volume, all in one pause, and leaves them incomplete. Answers `copiedSchema`. */
+  /** Fills each set from its volume in a single pause, and leaves them incomplete. Responds with `copiedSchema`. */
   z.object({
     action: z.literal('copyVolumes'),
     copies: z.array(z.object({ volume, set })),
@@ -118,7 +121,7 @@ export const backupAskSchema = z.discriminatedUnion('action', [
   }),
   /** Fills each set from an inactive copy, and leaves them incomplete. */
   z.object({ action: z.literal('cloneCopies'), copies: z.array(z.object({ source: copySource, set })) }),
-  /** Answers a tar of an inactive copy, with all metadata. */
+  /** Responds with a tar archive of an inactive copy, including all metadata. */
   z.object({ action: z.literal('exportCopy'), source: copySource }),
   /** Loads an image from `TARGET/images` into the engine. */
   z.object({
@@ -128,18 +131,18 @@ export const backupAskSchema = z.discriminatedUnion('action', [
     id: z.string(),
     names: z.array(z.string()),
   }),
-  /** Answers a tar. */
+  /** Responds with a tar archive. */
   z.object({ action: z.literal('export'), volume, pauseLimitMs: z.number() }),
 ]);
 export type BackupAsk = z.infer<typeof backupAskSchema>;
 export type AskOf<A extends BackupAsk['action']> = Extract<BackupAsk, { action: A }>;
 
 export const listingSchema = z.object({
-  /** `false`: the target answers, but holds no repository. */
+  /** False if the target is reachable but has no repository. */
   exists: z.boolean(),
-  /** The target is on the host of the cell. */
+  /** True if the target is on the same host. */
   isLocal: z.boolean(),
-  /** The newest first. */
+  /** Newest first. */
   backups: z.array(backupSchema),
   /** The encrypted settings that were stored with the latest backup. */
   settings: z.string().optional(),
@@ -149,7 +152,7 @@ export type Listing = z.infer<typeof listingSchema>;
 export const madeSchema = z.object({
   backup: backupSchema.extend({ addedBytes: z.number(), pauseMs: z.number() }),
   isLocal: z.boolean(),
-  /** Why the command after the backup failed. */
+  /** Why the post-backup command failed. */
   afterFailure: z.string().optional(),
   /** Why the backup is partial. */
   dumpFailure: z.string().optional(),
@@ -158,7 +161,7 @@ export const madeSchema = z.object({
 export type Made = z.infer<typeof madeSchema>;
 
 export const measuredSchema = z.object({
-  /** In the order of the question. */
+  /** In request order. */
   sets: z.array(z.object({ bytes: z.number(), canSnapshot: z.boolean() })),
   freeBytes: z.number(),
   totalBytes: z.number(),
@@ -169,21 +172,21 @@ export type Measured = z.infer<typeof measuredSchema>;
 export const copiedSchema = z.object({ pauseMs: z.number(), snapshots: z.array(z.string()) });
 export type Copied = z.infer<typeof copiedSchema>;
 
-/** A cell says something this often, so whoever waits can tell it from a dead one. */
+/** How often a busy cell sends a frame, so that the caller can tell it is alive. */
 export const heartbeatMs = 10_000;
 export const silenceMaxMs = 9 * heartbeatMs;
 
-/** The other end has left without a word. */
+/** The peer disconnected without sending a result. */
 export class LostStream extends SkepError {}
 
-/** What base/incoming.ts makes of a socket. */
+/** The socket wrapper from base/incoming.ts. */
 interface Incoming {
   readonly peer: string;
   next(): Promise<string | Uint8Array | undefined>;
   text(bytes: Uint8Array): string;
 }
 
-/** The data of a stream. Throws the error of the other end, and `LostStream` when the stream is cut off. */
+/** Yields a stream's data. Rethrows the peer's error, or throws `LostStream` if the stream is cut off. */
 export async function* dataOf(
   from: Incoming,
   onProgress?: (text: string) => void,

@@ -1,4 +1,4 @@
-/** Routes for the backups of volumes. Only the answer that has drawn a password holds it. */
+/** Routes for volume backups. A password is returned only by the request that generates it. */
 
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
@@ -60,12 +60,12 @@ export const backupRoutes = {
     body: z.strictObject({ ...backupSettingsSchema.partial().shape, ...backupKeysSchema.partial().shape }),
     response: z.object({
       backup: volumeBackupSchema,
-      /** The password that Skep has drawn. No other answer ever holds it. */
+      /** The generated password. Returned only once. */
       password: z.string().optional(),
       /** When the next backup is due. */
       nextAt: z.number().optional(),
       warnings: z.array(z.string()),
-      /** A command for `before` that dumps the database which uses the volume, and one for `after`. */
+      /** Suggested `before` and `after` commands for dumping the volume's database. */
       proposal: z.object({ before: z.string(), after: z.string().optional() }).optional(),
     }),
   },
@@ -97,7 +97,7 @@ export const backupRoutes = {
       rows: z.array(backupSchema),
       /** The volumes that are mounted together with it. */
       mountedWith: z.array(z.string()).optional(),
-      /** The LRPs that mount the volume now. */
+      /** The services that currently have write access to the volume. */
       writers: z.array(writerSchema),
     }),
   },
@@ -135,7 +135,7 @@ export const backupRoutes = {
   },
 } as const;
 
-// The frames of an export and an import are those of backup-asks.ts.
+// Exports and imports use the frames described in backup-asks.ts.
 
 export const exportQuerySchema = z.strictObject({
   ...volumeParams.shape,
@@ -145,13 +145,13 @@ export type ExportQuery = z.infer<typeof exportQuerySchema>;
 
 export const importQuerySchema = z.strictObject({
   ...volumeParams.shape,
-  /** The cell that gets the data. Default: the home. */
+  /** The host that receives the data. Defaults to the volume's host. */
   cell: z.string().max(256).optional(),
-  /** `true`: refuse with `ResourceExists` when the volume holds data already. */
+  /** Fails with `ResourceExists` if the volume already contains data. */
   ifNew: z.stringbool().default(false),
   /** Copies this directory of the host `cell` instead of reading an archive. Requires the admin role. */
   hostPath: dataDirectorySchema.optional(),
-  /** As for a restore. */
+  /** Proceeds even if there is no data for a nested `VOLUME` path. */
   allowMissing: z.stringbool().optional(),
 });
 export type ImportQuery = z.infer<typeof importQuerySchema>;

@@ -1,4 +1,4 @@
-/** Backups and restores in words, for the command line, the terminal UI and `why`. */
+/** Describes backups and restores for the CLI, the terminal UI and `skep why`. */
 import { advice } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { roughSpan } from '../../base/core/words.ts';
@@ -65,11 +65,11 @@ export function backupLine({ backup, noBackup, drill, lastDrill }: Volume, now: 
   ].join('; ');
 }
 
-/** @param homeAddress the address of the home, if it is present */
+/** @param homeAddress the home cell's address, if it is online */
 export function targetWarning(volume: Volume, homeAddress: string | undefined): string | undefined {
   const { backup, home } = volume;
   const target = backup && parseTarget(backup.target);
-  // The cluster has one problem for all volumes in its target.
+  // Volumes in the cluster's target are covered by a single cluster-wide problem.
   if (backup === undefined || backup.ofCluster !== undefined || target === undefined || home === undefined)
     return undefined;
   if (backup.localTo === home || (target.kind !== 'folder' && target.host === homeAddress))
@@ -99,8 +99,8 @@ export function backupProblems(volume: Volume, homeAddress: string | undefined):
 }
 
 /**
- * The newest of this volume. In a repository that has none of it, the newest of all.
- * @param all the newest first
+ * Returns the backup with `id`. Defaults to this volume's newest backup, or else the newest in the repository.
+ * @param all the backups, newest first
  */
 export function chosenBackup(all: readonly Backup[], volume: string, id: string | undefined): Backup {
   const found =
@@ -116,7 +116,7 @@ export function chosenBackup(all: readonly Backup[], volume: string, id: string 
   });
 }
 
-/** The LRPs that run another image now than when the backup was made. In another cluster they may have other names. */
+/** The LRPs whose image has changed since the backup. They may have different names in another cluster. */
 function otherImages(then: readonly Writer[], now: readonly Writer[]) {
   return now.flatMap((writer) => {
     const old = then.find(({ guid }) => guid === writer.guid) ?? (now.length === 1 ? then[0] : undefined);
@@ -143,8 +143,8 @@ export const imageWarnings = (backup: Backup, now: readonly Writer[]): string[] 
   );
 
 /**
- * What a restore or an import turns into an old copy. `withTimes` writes its moments.
- * @param volume absent: it does not exist
+ * Describes the data that a restore or import turns into an old copy. Format its timestamps with `withTimes`.
+ * @param volume undefined if the volume does not exist
  */
 export function oldCopyText(
   volume: (Volume & { homeState?: string | undefined }) | undefined,
@@ -159,7 +159,10 @@ export function oldCopyText(
     : `${kept} Containers that mount the volume will stop briefly.`;
 }
 
-/** Why an LRP may crash after its volume was restored, and the ways out. Undefined: the restore is no suspect. */
+/**
+ * Explains how a volume restore may be causing an LRP's crashes, and suggests fixes. Returns undefined if the restore
+ * is an unlikely cause.
+ */
 export function restoreBehindCrash(volume: Volume, lrp: string, writers: readonly Writer[], now: number) {
   const { restored } = volume;
   if (restored?.epoch !== volume.epoch) return undefined;
@@ -193,8 +196,8 @@ const dumps: readonly [image: RegExp, file: string, command: string][] = [
 ];
 
 /**
- * Commands that put a dump into the volume for the time of the backup.
- * @param path where the image finds the volume
+ * Suggests commands that write a database dump to the volume for the duration of the backup.
+ * @param path the volume's mount path in the container
  */
 export function proposalFor(image: string, path: string): { before: string; after?: string } | undefined {
   const name = (image.split('@')[0]?.split('/').at(-1) ?? '').replace(/:.*/, '');
@@ -206,7 +209,10 @@ export function proposalFor(image: string, path: string): { before: string; afte
   return { before: `${command} > ${file}`, after: `rm -f ${file}` };
 }
 
-/** An older cell restores the backup of an adopted Docker volume as an empty one. Other backups may be of such a volume. */
+/**
+ * Older cells restore an adopted Docker volume's backup as empty. A backup from a different volume may be of that kind
+ * too.
+ */
 export function refuseOlderCell(
   { cellId: to, ...words }: Pick<CellPresence, 'cellId' | 'knows' | 'alsoKnows'>,
   volume: Volume | undefined,

@@ -1,4 +1,4 @@
-/** What a server asks of the two cells between which volumes are copied. base/copy-wire.ts says how they continue. */
+/** Server requests to the sender and receiver of a volume copy. See base/copy-wire.ts for the rest of the protocol. */
 import { z } from 'zod';
 import { domainNameSchema } from '../../model/ids.ts';
 import { drawnIdSchema, volumeNameSchema } from '../../model/volume.ts';
@@ -8,9 +8,12 @@ import { imageMaxChars } from '../images/image-shapes.ts';
 export const sendAskSchema = z.object({
   action: z.literal('send'),
   volumes: z.array(z.object({ id: drawnIdSchema, data: drawnIdSchema, epoch: z.number() })).min(1),
-  /** `true`: the cell may clone the changed files in the pause, and send them after it. */
+  /** Allows the cell to clone changed files during the pause and send them afterwards. */
   maySnapshot: z.boolean(),
-  /** `true`: the leader moves no joined directory to an older cell. An older leader does not check that. */
+  /**
+   * True if the leader ensures that merged `VOLUME` directories never move to an older cell. Older leaders do not check
+   * this.
+   */
   isHomeChecked: z.boolean().optional(),
 });
 export type SendAsk = z.infer<typeof sendAskSchema>;
@@ -20,7 +23,7 @@ export const receiveAskSchema = z.object({
   sets: z
     .array(
       z.object({
-        /** A new id each time. So a server that no longer leads cannot write into a set that has become complete. */
+        /** Unique per attempt, so that a former leader cannot write to a completed set. */
         id: drawnIdSchema,
         volumeId: drawnIdSchema,
         domain: domainNameSchema,
@@ -29,7 +32,7 @@ export const receiveAskSchema = z.object({
         bytes: z.number(),
         /** The first of these that exists becomes the new set. */
         spares: z.array(drawnIdSchema),
-        /** Otherwise the new set begins as a copy of this one, which stays as it is. */
+        /** If no spare exists, the new set starts as a copy of this set, which is left unchanged. */
         seed: drawnIdSchema.optional(),
         /** From the fingerprint of the previous standby copy, which may be on another host. */
         sample: pathSampleSchema.optional(),
@@ -38,9 +41,12 @@ export const receiveAskSchema = z.object({
     .min(1),
   /** The cell gets these images first, because their containers will start here. */
   images: z.array(z.string().max(imageMaxChars)),
-  /** `true`: no service waits for the comparison, so the cell reads its files only once, at the end. */
+  /**
+   * Set for a standby sync. No service is waiting for the comparison, so the cell reads its files only once, at the
+   * end.
+   */
   isStandby: z.boolean().optional(),
-  /** The cell may wait for the sender at this address of its own. An older cell ignores it. */
+  /** A local address on which the cell may listen for the sender. Ignored by older cells. */
   listenAt: z.string().optional(),
 });
 export type ReceiveAsk = z.infer<typeof receiveAskSchema>;

@@ -1,9 +1,9 @@
-/** Data that containers have left in a `VOLUME` of their image: its shape, the asks to cells, and the sentences. */
+/** Schemas, cell requests and messages for data that containers left in an image `VOLUME`. */
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
 import { keptDays } from '../../model/image-data.ts';
 
-/** The container engine names the volumes that it makes itself like this. */
+/** The name format that the container engine uses for anonymous volumes. */
 const idSchema = z.string().regex(/^[0-9a-f]{64}$/, 'must be a full anonymous volume ID');
 
 export const keptParams = z.object({ cell: cellIdSchema, id: idSchema });
@@ -11,19 +11,19 @@ export const keptParams = z.object({ cell: cellIdSchema, id: idSchema });
 export const keptOnCellSchema = z.object({
   /** The name of its volume in the container engine. */
   id: idSchema,
-  /** Whose it was, such as `db/0` or `task import`. */
+  /** The previous owner, such as `db/0` or `task import`. */
   of: z.string(),
-  /** Where the container had it. */
+  /** The mount path in the container. */
   path: z.string(),
-  /** Where the host has it. */
+  /** The directory on the host. */
   folder: z.string(),
-  /** Absent: the cell has not measured it. */
+  /** Omitted if the host has not measured it. */
   bytes: z.number().optional(),
   /** When its container ended, in ms since 1970. */
   leftAt: z.number(),
-  /** When the cell deletes it, in ms since 1970. */
+  /** When the host will delete it, in ms since 1970. */
   until: z.number(),
-  /** The container that gets it back, if that starts on this cell with this definition. */
+  /** The container that gets the data back if it starts on this host with this definition. */
   heir: z
     .object({
       guid: z.string(),
@@ -38,7 +38,10 @@ export type KeptOnCell = z.infer<typeof keptOnCellSchema>;
 export const keptDataSchema = keptOnCellSchema.extend({ cellId: cellIdSchema });
 export type KeptData = z.infer<typeof keptDataSchema>;
 
-/** Each is answered with the kept data that it concerns. `take`: no instance gets it again, because it becomes a volume. */
+/**
+ * Each request returns the affected data. After `take`, no instance gets the data back, because it becomes a named
+ * volume.
+ */
 export const keptAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('list') }),
   z.object({ action: z.enum(['take', 'remove']), id: idSchema }),

@@ -1,4 +1,4 @@
-/** Names of services that the DNS cannot hold, or that two applications would share. */
+/** Detects service names that are invalid in DNS or that clash between applications. */
 import { applicationZone, fullName, isHostName, type Named, serviceNames } from '../../model/service.ts';
 
 type InApplication = Named & { readonly domain: string };
@@ -8,7 +8,7 @@ export const dnsLimits = 'DNS allows 1 to 63 characters per label, and 253 in to
 export const isInDns = (name: string, { domain }: InApplication): boolean =>
   isHostName(fullName(name, applicationZone(domain)));
 
-/** Only `eu.shop` and `shop` can share a name: `api` of the one is `api.eu` of the other. */
+/** Only nested applications can clash: `api` in `eu.shop` is the same name as `api.eu` in `shop`. */
 export function areNested(first: string, other: string): boolean {
   const [a, b] = [applicationZone(first), applicationZone(other)];
   return a.endsWith(`.${b}`) || b.endsWith(`.${a}`);
@@ -17,7 +17,7 @@ export function areNested(first: string, other: string): boolean {
 const fullNames = (lrp: InApplication): string[] =>
   serviceNames(lrp).map((name) => fullName(name, applicationZone(lrp.domain)));
 
-/** Whether the service answers to this name, or its instances do. */
+/** Whether this name resolves to the service or its instances. */
 function answersTo(lrp: InApplication, name: string): boolean {
   const ofInstances = lrp.service?.nameInstances === true ? name.replace(/^(\d+|tasks)\./, '') : name;
   return fullNames(lrp).some((own) => own === name || own === ofInstances);

@@ -7,7 +7,7 @@ const outlook = (facts: Partial<PauseFacts>) =>
 const commandsOf = (facts: Partial<PauseFacts>) =>
   outlook(facts).advice?.ways.flatMap(({ command }) => command?.join(' ') ?? []);
 
-test('a volume that is too large for its limit gets the figure and the ways that work', () => {
+test('estimates the pause and suggests fixes for a volume too large for its limit', () => {
   expect(outlook({}).text).toBe(
     'If all 5G changes between syncs, as is typical for a database, each sync pauses the containers for about 17 s. This exceeds the pause limit of 5 s.',
   );
@@ -38,14 +38,14 @@ test.each<[string, Partial<PauseFacts>, string, boolean]>([
   expect([text, advice !== undefined]).toEqual([expect.stringContaining(words), isTooLong]);
 });
 
-test('no way is named that cannot work', () => {
+test('suggests only fixes that can work', () => {
   const off = 'volume standby data --off';
   expect(commandsOf({ bytes: 500 * gib })).toEqual([off]);
   expect(commandsOf({ expectedMs: 500_000, canSnapshot: true, betterHome: 'b' })).toEqual([
     'volume standby data --pause-limit 600s --now',
     off,
   ]);
-  // The next `skep up` would take back what a command has set.
+  // The next `skep up` would revert a setting made by a command.
   expect(commandsOf({ isInFile: true })).toEqual([]);
   expect(outlook({ isInFile: true }).advice?.hint).toContain('"pauseLimitMs: 26000"');
 });

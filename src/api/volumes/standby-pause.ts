@@ -1,33 +1,33 @@
-/** How long the refresh of a standby copy pauses the containers, and what helps when that is too long. */
+/** Estimates how long a standby sync pauses containers, and suggests fixes if that is too long. */
 import { type Advice, advice, type Way } from '../../base/core/advice.ts';
 import { formatBytes } from '../../base/core/text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { pauseLimitMaxMs, type Standby } from '../../model/volume-standby.ts';
 import { restFactor, secondsText } from './standby.ts';
 
-/** Without snapshots, the home reads each changed file whole in the pause. The estimate assumes this rate. */
+/** The assumed read rate. Without snapshots, the home cell reads each changed file in full during the pause. */
 export const pauseBytesPerSecond = 300 * 2 ** 20;
 /** The next pause may be slower than the estimate. */
 const limitMargin = 1.5;
-/** Nobody knows how much was left of a pause that ran out. */
+/** A guess, because the remaining work of a timed-out pause is unknown. */
 const ranOutFactor = 2;
 
 export interface PauseFacts {
-  /** As people type it. */
+  /** The volume name as used in commands. */
   readonly volume: string;
   readonly limitMs: number;
-  /** Of all volumes that share the pause. Absent: nobody knows it yet. */
+  /** The total size of all volumes that share the pause, if known. */
   readonly bytes?: number | undefined;
-  /** Absent: it has no home yet, or the home is away. */
+  /** Undefined if the volume has no home yet or its home is offline. */
   readonly canSnapshot?: boolean | undefined;
   readonly pause?: Standby['pause'];
-  /** The home has declined the last pause, because it expected this length. */
+  /** The estimated duration that made the home cell decline the last pause. */
   readonly expectedMs?: number | undefined;
   /** A cell with snapshots that could be the home. */
   readonly betterHome?: string | undefined;
-  /** `true`: a Compose file has the setting, so `skep up` would take back a command. */
+  /** True if the setting comes from a Compose file, so `skep up` would revert a change made by a command. */
   readonly isInFile?: boolean | undefined;
-  /** The loss limit then sets the sync interval, and the standby copy cannot be disabled. */
+  /** With failover, the loss limit sets the sync interval and the standby copy cannot be disabled. */
   readonly hasFailover?: boolean | undefined;
 }
 
@@ -55,7 +55,7 @@ export function pauseOutlook(facts: PauseFacts): PauseOutlook {
   };
 }
 
-/** What has happened says more than the size. Without `ms` there is no figure. */
+/** Prefers observed pauses to a size-based estimate. `ms` is omitted if there is no estimate. */
 function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts): {
   text: string;
   ms?: number;
@@ -75,7 +75,7 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
       ms,
     };
   }
-  // A pause of 0 says only that no container ran.
+  // A pause of 0 only means that no container was running.
   if (pause !== undefined && pause.ms > 0)
     return { text: `The last sync paused the containers for ${secondsText(pause.ms)}.`, ms: pause.ms };
   if (canSnapshot === true)
@@ -98,7 +98,7 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
   };
 }
 
-/** The ways on from a pause that does not fit. */
+/** Suggests fixes for a pause that exceeds its limit. */
 export function pauseAdvice(facts: PauseFacts): Advice {
   const { volume, canSnapshot, betterHome, isInFile } = facts;
   const replication = "for a database, use the database's built-in replication instead of a standby copy";
@@ -124,7 +124,7 @@ export function pauseAdvice(facts: PauseFacts): Advice {
   );
 }
 
-/** Empty: no limit that Skep allows is enough. */
+/** Suggests a higher pause limit, unless even the maximum is too low. */
 function longerPause(facts: PauseFacts): Way[] {
   const { volume, limitMs, isInFile } = facts;
   const neededMs = Math.max(estimate(facts).ms ?? 0, limitMs);

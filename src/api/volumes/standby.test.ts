@@ -55,7 +55,7 @@ test.each<[string, string | undefined, Partial<Standby>, string]>([
   expect(rankCells(volume, 'near', cells)[0]).toBe(best);
 });
 
-test('only a first copy is refreshed in spite of its long pause, and at once when the volume outgrows it', () => {
+test('ignores a long pause only after the first sync, and resyncs immediately if the volume outgrows that copy', () => {
   const copy = { id: 'copy', cellId: cell('b'), epoch: 1, at, bytes: 4_096 };
   const first = refreshed(buildVolume('data', 'a', { standby: setting }), copy, 3_000);
   const dueAt = (volume: typeof first, bytes: number) =>

@@ -1,4 +1,4 @@
-/** The decisions about standby copies: where one goes, when it is due, and how a refresh changes the record. */
+/** Standby copy rules: where a copy is placed, when a sync is due, and how a sync updates the record. */
 
 import { exactBackoffMs } from '../../base/core/backoff.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -7,7 +7,7 @@ import type { Standby, StandbySetting } from '../../model/volume-standby.ts';
 import { syncIntervalMs } from '../failover/rules.ts';
 import { retainedAfterSync } from './retained-copies.ts';
 
-/** The volume with this setting. `false` gives the copy up. The result is the same object when nothing changes. */
+/** Applies the standby setting. `false` drops the copy. Returns the same object if nothing changes. */
 export function withStandby(volume: Volume, setting: StandbySetting | false, now: number): Volume {
   const { standby, job, sets } = volume;
   if (setting === false) {
@@ -39,18 +39,17 @@ export const standbyCopyOf = ({ sets }: Pick<Volume, 'sets'>): DataSet | undefin
 export const secondsText = (ms: number): string =>
   `${ms < 9_950 ? (ms / 1_000).toFixed(1) : Math.round(ms / 1_000)} s`;
 
-/** So the containers are paused for a thousandth of their time at most. */
+/** The wait between syncs as a multiple of the pause, so containers are paused at most 0.1% of the time. */
 export const restFactor = 1_000;
 const retryFirstMs = 10_000;
 
-/** Whether a copy lacks most of its volume. Sizes below a MiB say little, because disks count in blocks. */
+/** Whether a copy is missing most of its volume's data. Allows 1 MiB of slack for block rounding. */
 export const isMuchSmaller = (copyBytes = Infinity, homeBytes = 0): boolean =>
   homeBytes > 2 * copyBytes + 2 ** 20;
 
 /**
- * When the next refresh is due.
- *
- * @param isCopyInPlace the volume has a copy of its current data, on a cell that may keep it
+ * Returns the time at which the next sync is due.
+ * @param isCopyInPlace the volume has a copy of its current data on an acceptable cell
  */
 export function refreshAt(
   volume: Pick<Volume, 'sets' | 'ended' | 'spares' | 'bytes' | 'failover'>,
@@ -61,7 +60,7 @@ export function refreshAt(
   const { failover, ended } = volume;
   if (failover === undefined) return usualAt;
 
-  // The loss limit takes precedence over the rest after a pause.
+  // The loss limit takes precedence over the cooldown after a pause.
   const everyMs = syncIntervalMs(failover.maxLossMs);
   const copy = standbyCopyOf(volume);
   const dueAt = isCopyInPlace && copy !== undefined && copy.id !== failover.staleCopy ? copy.at + everyMs : 0;
@@ -72,19 +71,19 @@ export function refreshAt(
 function restedRefreshAt(...[volume, standby, isCopyInPlace]: Parameters<typeof refreshAt>): number {
   const { everyMs, pauseLimitMs, pause, failed } = standby;
   const copy = standbyCopyOf(volume);
-  // A first copy may be from before a database has made its files. Each later one leaves a spare.
+  // The first copy may predate a database's initial files. Every later sync leaves a spare.
   const isFirst = volume.spares?.length === 0 && failed === undefined;
   const isOutgrown = isFirst && isMuchSmaller(copy?.bytes, volume.bytes);
   const due = isCopyInPlace && !isOutgrown ? (copy?.at ?? 0) + everyMs : 0;
 
-  // A volume without a copy does not wait for the rest, unless it is the pause that fails.
+  // A volume without a copy skips the cooldown, unless the pause itself is what fails.
   const rested =
     pause && !isFirst && (isCopyInPlace || (failed !== undefined && pause.ranOut === true))
       ? pause.at + restFactor * pause.ms
       : 0;
   const waitMs = exactBackoffMs({ firstMs: retryFirstMs, maxMs: everyMs }, failed?.count ?? 1);
   const last = volume.ended?.['copy'];
-  // Each try reads the changed files. So one that did not pause rests as long as one that ran out.
+  // Every attempt reads the changed files, so a declined pause gets the same cooldown as a timed-out one.
   if (last !== undefined && failed?.expectedMs !== undefined)
     return Math.max(due, last.at + Math.max(waitMs, restFactor * pauseLimitMs));
   return Math.max(due, rested, last === undefined ? 0 : last.at + waitMs);
@@ -128,7 +127,10 @@ export interface Candidate {
   readonly freeMb: number;
 }
 
-/** The best cell for the copy comes first. A copy stays where it is without a good reason, because moving it costs. */
+/**
+ * Ranks cells for the standby copy, best first. Moving a copy is expensive, so it stays put unless there is a good
+ * reason.
+ */
 export function rankCells(volume: Volume, homeZone: string, cells: readonly Candidate[]): CellId[] {
   const { cell: wished, failed } = volume.standby || {};
   const current = standbyCopyOf(volume)?.cellId;
@@ -153,7 +155,7 @@ export function rankCells(volume: Volume, homeZone: string, cells: readonly Cand
     .map(({ cellId }) => cellId);
 }
 
-/** Why an LRP with so many volumes cannot have standby copies. Undefined: it can. */
+/** Returns why an LRP cannot have standby copies, or undefined if it can. */
 export function whyNoStandby(volumes: number, everyCell: boolean | undefined): string | undefined {
   if (volumes === 0) return 'does not mount any local volumes';
   return everyCell === true ? 'runs on every host, so there is no host to fail over to' : undefined;

@@ -7,7 +7,7 @@ import { isMuchSmaller } from './standby.ts';
 import type { Takeover } from './volume-copy-routes.ts';
 import { sizeText } from './volume-text.ts';
 
-/** @param timeOf writes a moment by the clock of the reader */
+/** @param timeOf formats a time in the reader's time zone */
 export function takeoverLines(takeover: Takeover, now: Millis, timeOf: (at: Millis) => string): string[] {
   const { from, to, lostAt, copies, warnings } = takeover;
   const oldest = Math.min(...copies.map(({ at }) => at));

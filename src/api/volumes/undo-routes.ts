@@ -1,4 +1,4 @@
-/** Routes that make other data of a volume count: the undo of an update, and the choice of one set. */
+/** Routes that change a volume's active data, by undoing an update or selecting a copy. */
 import { z } from 'zod';
 import { definitionNumberSchema } from '../../model/definition.ts';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
@@ -10,25 +10,25 @@ const undoPlanSchema = z.object({
   guid: processGuidSchema,
   /** The definition that should run now. */
   from: definitionNumberSchema,
-  /** The definition that it returns to. It may be the same. */
+  /** The version to roll back to. May equal `from`. */
   to: definitionNumberSchema,
-  /** All volumes of the LRP. Whatever mounts one of them stops for a moment. */
+  /** All of the service's volumes. Workloads that mount them stop briefly. */
   volumes: z.array(
     z.object({
       ...volumeParams.shape,
-      /** Absent: its data stays as it is. */
+      /** Omitted if the volume's data is left unchanged. */
       snapshot: z
         .object({
           id: drawnIdSchema,
-          /** All writes after this time stay only in an old copy, in ms since 1970. */
+          /** Snapshot time in ms since 1970. Later writes are retained only in an old copy. */
           at: z.number(),
         })
         .optional(),
-      /** The other LRPs and tasks that use it. */
+      /** Other services and tasks that use the volume. */
       others: z.array(z.string()),
     }),
   ),
-  /** What does not return. */
+  /** Warnings, such as data that will not be rolled back. */
   warnings: z.array(z.string()),
 });
 export type UndoPlan = z.infer<typeof undoPlanSchema>;
@@ -38,9 +38,9 @@ const setRowSchema = z.object({
   cellId: cellIdSchema,
   /** The epoch in which it was written. */
   epoch: z.number().int(),
-  /** `found`: a cell has it, but the records do not name it. */
+  /** `found`: the copy exists on a host but is missing from the cluster state. */
   kind: z.enum(['current', 'snapshot', 'aside', 'standby', 'found']),
-  /** For people. */
+  /** A human-readable description. */
   text: z.string(),
 });
 export type SetRow = z.infer<typeof setRowSchema>;
@@ -56,7 +56,7 @@ export const undoRoutes = {
     ...paths.planUndo,
     params,
     query: z.strictObject({
-      /** The definition to return to. */
+      /** The version to roll back to. */
       to: z.coerce.number().int().min(1).optional(),
     }),
     response: undoPlanSchema,
@@ -84,9 +84,9 @@ export const undoRoutes = {
     params: volumeParams,
     response: z.object({
       rows: z.array(setRowSchema),
-      /** The LRPs and tasks that use the volume. */
+      /** The services and tasks that use the volume. */
       users: z.array(z.string()),
-      /** Set when the home is away. It may still be writing. */
+      /** The volume's host, if it is offline. It may still be writing to the volume. */
       awayHome: cellIdSchema.optional(),
     }),
   },

@@ -1,10 +1,10 @@
-/** The plan of an undo in words, for the command line and the terminal UI. */
+/** Describes a data rollback plan for the CLI and the terminal UI. */
 
 import { spanOf } from '../../base/core/words.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { UndoPlan } from './undo-routes.ts';
 
-/** What the operator must know before the question. Escape it before you show it. */
+/** The lines to show before the confirmation prompt. Escape them before display. */
 export function undoLines({ guid, from, to, volumes, warnings }: UndoPlan, now: number): string[] {
   const moment = (at: number): string => `${new Date(at).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
   const ofVolumes = volumes.flatMap(({ snapshot, others, ...id }) => [

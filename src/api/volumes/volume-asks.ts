@@ -15,21 +15,23 @@ export const volumeAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('backup'), backup: backupAskSchema }),
   z.object({ action: z.literal('foreign'), foreign: foreignAskSchema }),
   z.object({ action: z.literal('kept'), kept: keptAskSchema }),
-  /** Answers `{ owner }`: whose directory has joined the set at this place, if any. */
+  /** Responds with `{ owner }`: the owner of the `VOLUME` directory merged into the set at this path, if any. */
   z.object({
     action: z.literal('joined'),
     setId: drawnIdSchema,
     subpath: z.string().optional(),
     below: z.string(),
   }),
-  /** Answers one frame, `{}`, if the set is complete on the disk. `isIdle`: and no container uses the volume. */
+  /**
+   * Responds with `{}` if the set is complete on disk. With `isIdle`, also requires that no container uses the volume.
+   */
   z.object({
     action: z.literal('ready'),
     volumeId: drawnIdSchema,
     setId: drawnIdSchema,
     isIdle: z.boolean(),
   }),
-  /** Answers whether `skep cp` uses a container that mounts one of the volumes. */
+  /** Reports whether `skep cp` is using a container that mounts one of the volumes. */
   z.object({ action: z.literal('copying'), volumeIds: z.array(drawnIdSchema) }),
   z.object({ action: z.literal('mirror'), mirror: mirrorAskSchema }),
   probeAskSchema,

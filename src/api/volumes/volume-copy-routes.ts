@@ -12,7 +12,7 @@ import { volumeParams } from './volume-routes.ts';
 
 const { everyMs, pauseLimitMs } = standbySettingSchema.shape;
 
-/** The volumes that a call was about, as people type them: the named one, and those that are mounted with it. */
+/** Names of the affected volumes: the requested one and those mounted with it. */
 const volumes = z.array(z.string());
 
 const takeoverSchema = z.object({
@@ -22,7 +22,7 @@ const takeoverSchema = z.object({
   lostAt: z.number().optional(),
   /** Docker is down on the home, which fences the containers before the takeover. */
   isEngineDown: z.boolean().optional(),
-  /** `at`: the copy holds every write before this time. `epoch`: that of the old copy. */
+  /** Each copy has every write before `at`. `epoch` identifies the old copy that the failover leaves behind. */
   copies: z.array(
     z.object({
       volume: z.string(),
@@ -31,7 +31,7 @@ const takeoverSchema = z.object({
       epoch: z.number(),
       /** The size of the copy. */
       bytes: z.number().optional(),
-      /** The size that the home has reported last. */
+      /** The size last reported by the volume's host. */
       homeBytes: z.number().optional(),
       /** Why the copy failed its last check. */
       damage: z.string().optional(),
@@ -123,7 +123,7 @@ export const volumeCopyRoutes = {
     response: z.object({
       job: z.string(),
       text: z.string(),
-      /** `true`: no job ran. The volume has waited for data, and now begins without. */
+      /** True if no job was running and the volume, which was waiting for data, will now start empty. */
       beginsEmpty: z.boolean().optional(),
     }),
   },
@@ -137,9 +137,9 @@ export const volumeCopyRoutes = {
       pauseLimitMs: pauseLimitMs.unwrap().optional(),
     }),
     response: z.object({
-      /** The estimate, from the last pause or from the size. Absent: these volumes can have no standby copy. */
+      /** The estimate, based on the last pause or the size. Omitted if these volumes cannot have a standby copy. */
       text: z.string().optional(),
-      /** What helps. Absent: nothing says that the pause is too long. */
+      /** Suggested fixes. Included only if the pause is expected to exceed the limit. */
       advice: z.object({ hint: z.string(), ways: waysSchema }).optional(),
     }),
   },

@@ -1,4 +1,4 @@
-/** Jobs and standby copies of a volume in words, for the command line and the terminal UI. */
+/** Describes a volume's jobs and standby copies for the CLI and the terminal UI. */
 
 import { formatMb } from '../../base/core/text.ts';
 import { calmSpan, roughSpan, spanOf } from '../../base/core/words.ts';
@@ -22,7 +22,7 @@ export function jobText({ job }: VolumeView): string {
   return job.kind === 'move' ? `move to ${job.to}` : jobLabels[job.kind];
 }
 
-/** The job that runs, or else the last move. Copies and backups have lines of their own. */
+/** Describes the current job, or else the last move. Syncs and backups have their own lines. */
 export function jobAtLength(volume: VolumeView, now: Millis): string {
   const { job, ended } = volume;
   if (job !== undefined)

@@ -7,8 +7,8 @@ import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 
 /**
- * The volume without a job. A refresh of the standby copy gives way, because it is repeated anyway. So does a move that
- * only watches the start. Other jobs refuse.
+ * Removes the volume's job. Drops a standby sync, which repeats anyway, or a move that is only waiting for instances to
+ * start. Throws for other jobs.
  */
 export function withoutJob(volume: Volume): Volume {
   const { job, ...idle } = volume;
@@ -19,10 +19,10 @@ export function withoutJob(volume: Volume): Volume {
   });
 }
 
-/** The record names each set, and it must stay small. */
+/** Keeps the record small, since it lists every set. */
 export const oldCopiesMax = 100;
 
-/** Throws when the volume may keep no more old copies. A takeover does not ask, because a service waits for it. */
+/** Throws if the volume has reached the old copy limit. Takeovers skip this check, because a service is waiting. */
 export function refuseMoreOldCopies(volume: Volume): void {
   const { length } = volume.sets.filter(({ kind }) => kind === 'aside');
   if (length < oldCopiesMax) return;
@@ -47,7 +47,9 @@ export function withJob(volume: Volume, job: VolumeJob): Volume {
   return { ...withoutJob(volume), job };
 }
 
-/** The hold goes with the job. It stays when the volume would begin empty in the place of its backup. */
+/**
+ * Ends the job and releases its hold. A new volume stays held after a failed restore, so that it does not start empty.
+ */
 export function jobEnded(volume: Volume, end: Omit<JobEnd, 'id'>): Volume {
   const { job, hold: _lifted, ...rest } = volume;
   if (job === undefined) return volume;
@@ -60,7 +62,7 @@ export function jobEnded(volume: Volume, end: Omit<JobEnd, 'id'>): Volume {
   };
 }
 
-/** The standby copies and spares that a change gives up. They never counted, so their cells may delete them. */
+/** The standby copies and spares that a change drops. They were never active, so their cells may delete them. */
 export function copiesGivenUp(before: Volume, after: Volume): Pick<Discard, 'id' | 'cellId' | 'isCopy'>[] {
   const kept = new Set([after.data, ...[...after.sets, ...unfinishedCopies(after)].map(({ id }) => id)]);
   const { retired } = before.mirror ?? before.fallback ?? {};

@@ -28,11 +28,11 @@ const toldVolumeSchema = z.object({
   data: drawnIdSchema,
   isNew: z.boolean().optional(),
   startsEmpty: z.boolean().optional(),
-  /** The name is that of a restored store, so another name on the disk may be the later one. */
+  /** The name comes from a restored store, so a different name on disk may be newer. */
   isAsRestored: z.boolean().optional(),
-  /** Why nothing that mounts it may run. */
+  /** Why workloads that mount the volume must not run. */
   hold: z.string().optional(),
-  /** The complete sets that the record places on this cell, with the active copy. */
+  /** The recorded complete sets on this cell, including the active copy. */
   sets: z.array(
     copyCheckSchema.extend({
       id: drawnIdSchema,
@@ -49,7 +49,7 @@ const toldVolumeSchema = z.object({
 });
 export type AssignedVolume = Readonly<z.infer<typeof toldVolumeSchema>>;
 
-/** The directories that the users of an application may name. `domain` is that application, or a rehearsal of it. */
+/** The host directories that an application's users may mount. `domain` is the application or one of its rehearsals. */
 export const directoryGrantsSchema = z.object({
   domain: domainNameSchema,
   application: z.string(),
@@ -58,11 +58,11 @@ export const directoryGrantsSchema = z.object({
 });
 export type DirectoryGrants = Readonly<z.infer<typeof directoryGrantsSchema>>;
 
-/** Always the whole list. It travels with the assignments, so both are of one revision. */
+/** Always sent in full, together with the assignments so that both have the same revision. */
 export const assignedVolumesSchema = z.object({
   directoryGrants: z.array(directoryGrantsSchema).optional(),
   records: z.array(toldVolumeSchema),
-  /** The sets to delete. `isCopy`: unless it has counted. */
+  /** The sets to delete. With `isCopy`, a set is kept if it has ever been active. */
   discards: z.array(
     z.object({
       id: drawnIdSchema,
@@ -87,7 +87,7 @@ export type VolumeOpener = z.infer<typeof volumeUserSchema>;
 
 export const diskWritersMax = 64;
 
-/** What an LRP ran when it last wrote to a set. The disk keeps this, because a restored store has forgotten it. */
+/** What an LRP was running when it last wrote to a set. Stored on disk, because a restored store may lack it. */
 export const diskWriterSchema = z.object({
   lrp: z.string().max(256),
   lrpEpoch: z.string().max(256),
@@ -97,7 +97,7 @@ export const diskWriterSchema = z.object({
     .array(z.object({ name: z.string().max(63), image: z.string().max(2_048) }))
     .max(sidecarsMax)
     .optional(),
-  /** When the store that started it was restored. 0: never. */
+  /** The restore time of the store that started the writer, or 0 if it was never restored. */
   restoredAt: z.number(),
 });
 export type DiskWriter = Readonly<z.infer<typeof diskWriterSchema>>;
@@ -106,8 +106,8 @@ export const volumeRequests = {
   renewPairs: renewPairsRequest,
   changeMirror: changeMirrorRequest,
   /**
-   * Asks a majority of the servers whether this instance or task may start on the volume in this epoch. `first` says
-   * what the cell must do before it asks again. `ResourceConflict`: not now.
+   * Asks a quorum whether this instance or task may start on the volume in this epoch. `first` is a step that the cell
+   * must take before retrying. `ResourceConflict` means that it must wait.
    */
   openVolume: {
     params: z.object({
@@ -118,9 +118,9 @@ export const volumeRequests = {
       writers: z.array(diskWriterSchema).max(diskWritersMax).optional(),
       /** Another container still holds the volume, so the servers only compare `writers`. */
       isInUse: z.boolean().optional(),
-      /** The cell has made the directory of the new volume. */
+      /** The cell has created the new volume's directory. */
       isMade: z.boolean().optional(),
-      /** The snapshot that the cell has made. `none`: it cannot make one. */
+      /** The snapshot that the cell took, or `none` if it cannot take one. */
       snapshot: z.object({ id: drawnIdSchema, at: z.number() }).or(z.literal('none')).optional(),
     }),
     result: z.object({
@@ -143,6 +143,6 @@ export const volumeRequests = {
   },
 } as const;
 
-/** Whether a figure has changed enough to be worth a write to the store. */
+/** Whether a value has changed enough to justify a write to the store. */
 export const hasDrifted = (known: number | undefined, now: number): boolean =>
   known === undefined || Math.abs(now - known) > known / 10;

@@ -21,33 +21,33 @@ const problemSchema = z.object({
   hint: z.string(),
   /** The hint as data, if it has commands. */
   ways: waysSchema.optional(),
-  /** `true`: a takeover of the standby copy would help. */
+  /** True if failing over to the standby copy would help. */
   canTakeOver: z.boolean().optional(),
   /** The ID of the old copy that the problem is about. */
   oldCopy: z.string().optional(),
-  /** `true`: some data below its mount is not in the volume. */
+  /** True if some data under the mount path is stored outside the volume. */
   isPartial: z.boolean().optional(),
 });
 export type VolumeProblem = z.infer<typeof problemSchema>;
 
-/** The record of a volume, and what a server knows besides. */
+/** A volume's record and its current status. */
 export const volumeViewSchema = volumeSchema.extend({
-  /** As people type it: `data`, or `shop/data`. */
+  /** The name used in commands, such as `data` or `shop/data`. */
   text: z.string(),
-  /** Absent: it has no home. */
+  /** Omitted if the volume is not assigned to a host. */
   homeState: z.enum(['present', 'draining', 'away']).optional(),
-  /** Where its home keeps the files. */
+  /** The data directory on the volume's host. */
   folder: z.string().optional(),
   /** Free space on the disk that holds it. */
   freeBytes: z.number().optional(),
-  /** The LRPs and tasks that need it, whether they run or not. */
+  /** The services and tasks that use it, whether running or not. */
   users: z.array(
     z.object({
       kind: z.enum(['lrp', 'task']),
       guid: z.string(),
-      /** `true`: `guid` names a schedule, whose tasks need it. */
+      /** True if `guid` is a schedule whose tasks use the volume. */
       isSchedule: z.boolean().optional(),
-      /** The sidecar that has it at `path`. Absent: the main container. */
+      /** The sidecar that mounts it at `path`. Omitted for the main container. */
       sidecar: z.string().optional(),
       path: z.string(),
       readOnly: z.boolean(),
@@ -59,9 +59,9 @@ export const volumeViewSchema = volumeSchema.extend({
   failsOverTo: z.string().optional(),
   /** While its application is recovering from a host failure: what is happening. Not included in lists. */
   outage: z.string().optional(),
-  /** `true`: a `VOLUME` of an image lies below its mount, and is not in the volume. */
+  /** True if an image `VOLUME` under the mount path is stored outside the volume. */
   isPartial: z.boolean().optional(),
-  /** What is wrong with it, and what to do. The worst comes first. */
+  /** Problems and suggested fixes, most severe first. */
   problems: z.array(problemSchema),
 });
 export type VolumeView = z.infer<typeof volumeViewSchema>;

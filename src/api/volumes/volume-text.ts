@@ -1,4 +1,4 @@
-/** The facts of a volume in words, for the command line and the terminal UI. */
+/** Describes volumes for the CLI and the terminal UI. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { formatBytes } from '../../base/core/text.ts';
@@ -17,15 +17,15 @@ export interface VolumeFact {
   /** Its label on the page of one volume. */
   readonly label: string;
   readonly align?: 'right';
-  /** Empty: there is nothing to say. */
+  /** The table cell text, or '' if there is nothing to show. */
   cell(volume: VolumeView, now: Millis): string;
-  /** The same at length. Absent: `cell` says all. */
+  /** The text for the detail page. Defaults to `cell`. */
   long?(volume: VolumeView, now: Millis): string;
 }
 
 export function sizeText(bytes: number | undefined): string {
   if (bytes === undefined) return '-';
-  // Disks count in whole blocks.
+  // Round up, because disks allocate whole blocks.
   return formatBytes(Math.ceil(bytes / 1_024) * 1_024);
 }
 
@@ -56,7 +56,7 @@ export const volumeFacts: readonly VolumeFact[] = [
   { title: 'JOB', label: 'Job', cell: jobText, long: jobAtLength },
 ];
 
-/** As `skep volume rm` takes it: `data@2` for the old copy of epoch 2, otherwise with the id of the set. */
+/** The name that `skep volume rm` accepts: `data@2` for the old copy of epoch 2, or else `data@` and the set's ID. */
 export function setName(volume: Volume, set: DataSet): string {
   const alike = volume.sets.filter((candidate) => wasActive(candidate) && candidate.epoch === set.epoch);
   return `${volumeText(volume)}@${wasActive(set) && alike.length === 1 ? set.epoch : set.id}`;
@@ -75,8 +75,8 @@ export function setText(set: DataSet, now: Millis): string {
 }
 
 /**
- * Why a volume may not be removed.
- * @param isAway nothing can reach its data now
+ * Returns the error that prevents removing a volume that is in use.
+ * @param isAway the volume's data is unreachable
  */
 export function inUse(
   { text, users, mountedBy }: Pick<VolumeView, 'text' | 'users' | 'mountedBy'>,
@@ -99,8 +99,8 @@ export function inUse(
 }
 
 /**
- * What the removal of a volume deletes.
- * @param isLost its users begin empty
+ * Describes what removing a volume deletes.
+ * @param isLost its workloads will start on an empty volume
  */
 export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): string[] {
   const { text, home, homeState, sets, bytes, driver, users } = volume;

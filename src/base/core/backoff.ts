@@ -1,4 +1,4 @@
-/** How long to wait before the next try: the time doubles up to a limit. */
+/** Capped exponential backoff. */
 import type { Rng } from './rng.ts';
 
 export interface BackoffPolicy {
@@ -7,13 +7,13 @@ export interface BackoffPolicy {
 }
 
 /**
- * The whole wait, for a caller that needs the same time whenever it asks.
- * @param failures how many tries have failed in a row, from 1
+ * The delay without jitter, for callers that need a deterministic result.
+ * @param failures the number of consecutive failures, starting at 1
  */
 export const exactBackoffMs = ({ firstMs, maxMs }: BackoffPolicy, failures: number): number =>
   Math.min(firstMs * 2 ** Math.min(failures - 1, 30), maxMs);
 
-/** Half of the wait is random, so that many callers do not try at once. */
+/** Randomizes half of the delay, so that callers do not all retry at once. */
 export function backoffMs(policy: BackoffPolicy, failures: number, rng: Rng): number {
   const full = exactBackoffMs(policy, failures);
   return Math.round(full / 2 + (full / 2) * rng.next());

@@ -1,4 +1,4 @@
-/** Recognises failed system calls, and those that may work later because the host only lacks something now. */
+/** Identifies failed system calls, including those caused by temporary resource shortages. */
 
 /** `ENOSPC` and the like, from the error or its causes; undefined when no system call failed. */
 export function errnoOf(error: unknown): string | undefined {
@@ -25,7 +25,7 @@ const shortages: ReadonlySet<string> = new Set([
   'EAGAIN',
 ]);
 
-/** Whether the host only lacks something now, so that it makes sense to try again later. */
+/** Whether the error is a resource shortage on the host, and so worth retrying later. */
 export function isShortage(error: unknown): boolean {
   return shortages.has(errnoOf(error) ?? '');
 }

@@ -1,11 +1,11 @@
 /**
- * All errors of Skep: a stable code, its HTTP status, the exit status of the CLI, and whether trying again can help.
- * An adapter translates errors from outside to these, once. Where Diego has a code for an error, Skep uses the same.
+ * Skep's errors, each with a stable code, an HTTP status, a CLI exit status and whether a retry can help. Adapters
+ * translate external errors to these once. Codes match Diego's where it has one.
  */
 export const errorCatalogue = {
   InvalidRequest: { status: 400, exit: 2, retryable: false },
   InvalidConfig: { status: 400, exit: 2, retryable: false },
-  /** Nobody knows who asks: no certificate, or one that does not count. */
+  /** The caller has no certificate, or an invalid one. */
   Unauthenticated: { status: 401, exit: 8, retryable: false },
   Unauthorized: { status: 403, exit: 8, retryable: false },
   ResourceNotFound: { status: 404, exit: 3, retryable: false },
@@ -19,13 +19,13 @@ export const errorCatalogue = {
   ActualLRPCannotBeFailed: { status: 409, exit: 4, retryable: false },
   ActualLRPCannotBeRemoved: { status: 409, exit: 4, retryable: false },
   ActualLRPCannotBeUnclaimed: { status: 409, exit: 4, retryable: false },
-  /** The instance exists but runs nothing that could be entered or read. */
+  /** The instance exists but has no running container to access. */
   NotRunning: { status: 409, exit: 4, retryable: true },
   InsufficientResources: { status: 409, exit: 5, retryable: true },
-  /** A write of a leader that no longer leads. */
+  /** A write from a server that has lost leadership. */
   Fenced: { status: 409, exit: 4, retryable: false },
   Timeout: { status: 504, exit: 6, retryable: true },
-  /** No quorum, no server, no cell, no engine: whatever was asked cannot be reached now. */
+  /** Quorum is lost, or a server, cell or engine is unreachable. */
   Unavailable: { status: 503, exit: 7, retryable: true },
   TooLarge: { status: 413, exit: 2, retryable: false },
   Busy: { status: 429, exit: 7, retryable: true },
@@ -40,22 +40,22 @@ export interface ErrorDetails {
   readonly field?: string | undefined;
   /** What to do about it. */
   readonly hint?: string | undefined;
-  /** All that the message says of several fields, as data. */
+  /** The field errors in the message, as structured data. */
   readonly violations?: readonly Violation[] | undefined;
   readonly cause?: unknown;
 }
 
-/** A field that breaks a rule; '' for what is true of none alone. */
+/** A field that breaks a rule. `field` is '' if the error is not about a single field. */
 export interface Violation {
   readonly field: string;
   readonly message: string;
 }
 
-/** As the message says them. */
+/** Formats violations for an error message. */
 export const violationsText = (violations: readonly Violation[]): string =>
   violations.map(({ field, message }) => (field === '' ? message : `${field}: ${message}`)).join('; ');
 
-/** What travels in an answer: `{error: ErrorBody}`. */
+/** The wire format of an error, sent as `{error: ErrorBody}`. */
 export interface ErrorBody {
   readonly code: ErrorCode;
   readonly message: string;
@@ -103,7 +103,7 @@ export function isErrorCode(code: unknown): code is ErrorCode {
   return typeof code === 'string' && Object.hasOwn(errorCatalogue, code);
 }
 
-/** Rebuilds an error from an answer's body; anything unknown becomes Internal with what was said. */
+/** Rebuilds an error from a response body. Unknown codes become `Internal` and keep their message. */
 export function errorFromBody(body: unknown): SkepError {
   const error =
     (body as { error?: Partial<ErrorBody> } | undefined)?.error ?? (body as Partial<ErrorBody> | undefined);
@@ -114,12 +114,12 @@ export function errorFromBody(body: unknown): SkepError {
   return new SkepError(code, message, { field: error?.field, hint: error?.hint, violations });
 }
 
-/** Anything thrown, as one line for people. */
+/** Returns the message of any thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Anything thrown, as it would travel; what is no SkepError is `Internal`. */
+/** Converts any thrown value to the wire format. Anything but a `SkepError` becomes `Internal`. */
 export function errorBodyOf(error: unknown): ErrorBody {
   return error instanceof SkepError ? error.toBody() : { code: 'Internal', message: messageOf(error) };
 }
@@ -129,6 +129,6 @@ export function unreachable(value: never): never {
   throw new SkepError('Internal', `unexpected value: ${JSON.stringify(value)}`);
 }
 
-/** Undefined: it is no error. */
+/** Returns undefined if the value is not an `Error`. */
 export const stackOf = (error: unknown): string | undefined =>
   error instanceof Error ? error.stack : undefined;

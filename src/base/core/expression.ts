@@ -1,10 +1,10 @@
 /**
- * Search text as a regular expression that can never block the screen. JavaScript's own engine can take endless time
- * for some expressions, such as `(a+)+$`. It is used only when that cannot happen. RE2 runs all others.
+ * Compiles search patterns so that they cannot freeze the UI. JavaScript's engine backtracks catastrophically on
+ * patterns such as `(a+)+$`, so it is used only where that is impossible. RE2 handles the rest.
  */
 
 export interface Expression {
-  /** The text is not a valid or safe expression, so it is searched as it is. */
+  /** The pattern is invalid or unsafe, so it is matched literally. */
   readonly isLiteral: boolean;
   test(text: string): boolean;
   /** Where the text matches, as [from, to). */
@@ -13,17 +13,16 @@ export interface Expression {
 
 export type LinearExpression = Omit<Expression, 'isLiteral'>;
 
-/** Compiles with RE2. Throws for what RE2 does not know, such as back references. */
+/** Compiles with RE2. Throws for unsupported syntax, such as backreferences. */
 export type CompileLinear = (source: string, ignoresCase: boolean) => LinearExpression;
 
-/** A longer text is searched as it is. */
+/** Longer patterns are matched literally. */
 const sourceMaxLength = 300;
 /**
- * With one unlimited repetition, the time can grow with the square of the text. Up to this length it stays below half a
- * millisecond.
+ * With one unbounded repetition, matching can be quadratic in the text length. Up to this length it takes under 0.5 ms.
  */
 const squareMaxLength = 512;
-/** Each optional part, as in `a?a?a?` or `(a|a)(a|a)`, doubles the possible ways. */
+/** Each optional part, as in `a?a?a?` or `(a|a)(a|a)`, doubles the number of backtracking paths. */
 const optionalMax = 8;
 
 /**
@@ -91,7 +90,9 @@ function attempt<T>(make: () => T): T | undefined {
   }
 }
 
-/** How the time of JavaScript's engine can grow. `square`: there is one unlimited repetition of a single character. */
+/**
+ * Estimates the worst-case cost in JavaScript's engine. `square` means one unbounded repetition of a single character.
+ */
 export function costOf(source: string): 'linear' | 'square' | 'unbounded' {
   // An escaped character, or a class in brackets, counts as one character.
   const plain = source.replace(/\\./gs, 'x').replace(/\[\^?\]?[^\]]*\]/g, 'x');

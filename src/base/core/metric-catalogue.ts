@@ -4,7 +4,7 @@
  * or routes has series for at most 1,000 of them.
  */
 
-/** Who has it: every agent, servers, or cells. */
+/** Which component exports a metric: every agent, servers or cells. */
 export type MetricPart = 'agent' | 'server' | 'cell';
 
 export interface MetricDefinition {
@@ -16,7 +16,7 @@ export interface MetricDefinition {
   readonly buckets?: readonly number[];
 }
 
-/** A request, or a call of the engine. */
+/** Buckets for requests and container engine calls. */
 const callSeconds = [0.001, 0.005, 0.02, 0.1, 0.5, 1, 2, 5, 10, 30] as const;
 const passSeconds = [0.001, 0.005, 0.02, 0.1, 0.25, 0.5, 1, 2, 5, 10, 20, 60] as const;
 const startSeconds = [0.1, 0.25, 0.5, 1, 2, 5, 10, 30, 60, 120, 300] as const;

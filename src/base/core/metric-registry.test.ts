@@ -9,7 +9,7 @@ const everything = new Set(['agent', 'server', 'cell'] as const);
 const all = Object.entries(metricCatalogue) as [string, MetricDefinition][];
 
 describe('the registry', () => {
-  test('counts by label and tells name, type and help once', async () => {
+  test('counts by label and prints HELP and TYPE before the series', async () => {
     const metrics = metricRegistry(new Set(['server']));
     metrics.count('skep_brain_placements_total', { kind: 'lrp' }, 3);
     metrics.count('skep_brain_placements_total', { kind: 'task' });
@@ -23,12 +23,12 @@ describe('the registry', () => {
       'skep_brain_placements_total{kind="lrp"} 4',
       'skep_brain_placements_total{kind="task"} 1',
     ]);
-    // A counter that nothing has raised yet is there, so that a rate over it is 0 and not nothing.
+    // A counter is exported before its first increment, so that its rate is 0 instead of absent.
     expect(lines).toContain('skep_brain_fenced_writes_total 0');
     expect(lines.join()).not.toContain('skep_cell_');
   });
 
-  test('buckets of a histogram are cumulative, and its bounds belong to the bucket below', async () => {
+  test('histogram buckets are cumulative with inclusive upper bounds', async () => {
     const metrics = metricRegistry(everything);
     for (const value of [0.001, 0.0011, 3, 1_000])
       metrics.observe('skep_brain_pass_duration_seconds', {}, value);
@@ -45,7 +45,7 @@ describe('the registry', () => {
     ]);
   });
 
-  test('what is read at a scrape may be a number, several, nothing or late; one that fails leaves the others', async () => {
+  test('supports scalar, labelled, missing and async readings, and skips one that throws', async () => {
     const metrics = metricRegistry(everything);
     metrics.read('skep_brain_leader', () => 1);
     metrics.read('skep_store_db_bytes', async () => [{ labels: { member: 'a"b\\c\nd' }, value: 5 }]);
@@ -60,7 +60,7 @@ describe('the registry', () => {
     expect(told).toEqual(['skep_store_up']);
   });
 
-  test('more series than it may have are counted together', async () => {
+  test('merges series beyond the limit into other', async () => {
     const metrics = metricRegistry(everything);
     for (let n = 0; n < 1_200; n++) metrics.count('skep_brain_decisions_total', { rule: `r${n}` });
     const lines = (await textOf(metrics)).filter((line) => line.startsWith('skep_brain_decisions_total'));
@@ -70,7 +70,7 @@ describe('the registry', () => {
 });
 
 describe('the catalogue', () => {
-  test.each(all)('%s is named as Prometheus wants it', (name, { type, labels, buckets, help }) => {
+  test.each(all)('%s follows Prometheus naming conventions', (name, { type, labels, buckets, help }) => {
     expect(name).toMatch(/^(skep|process|nodejs)_[a-z0-9_]*[a-z0-9]$/);
     expect(name.endsWith('_total')).toBe(type === 'counter');
     if (type === 'histogram') expect(name).toMatch(/_seconds$/);

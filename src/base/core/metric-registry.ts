@@ -7,10 +7,7 @@ import type { MetricName, Metrics, Reading } from './metrics.ts';
 
 export const metricsContentType = 'text/plain; version=0.0.4; charset=utf-8';
 
-/**
- * The most series of one metric. Further ones are counted together under `other`, so that a mistake cannot use up the
- * memory.
- */
+/** The maximum number of series per metric. The rest are merged under `other`, so that a bug cannot exhaust memory. */
 const seriesMax = 1_000;
 
 type LabelValues = Readonly<Record<string, string>>;
@@ -27,8 +24,8 @@ type Read = () => Reading<MetricName> | Promise<Reading<MetricName>>;
 
 export interface MetricRegistry extends Metrics {
   /**
-   * All metrics as text. Counters without labels are there from the start.
-   * @param told called with a reading that failed; the others are still in the text
+   * Renders all metrics. Unlabelled counters are included from the start.
+   * @param told called for each reading that throws. The other metrics are still rendered
    */
   text(told: (name: string, error: unknown) => void): Promise<string>;
 }

@@ -1,4 +1,4 @@
-/** Counts what happens, by names from metric-catalogue.ts. Counting must never change what the program does. */
+/** The interface for recording the metrics in metric-catalogue.ts. Recording must never affect behaviour. */
 import type { metricCatalogue } from './metric-catalogue.ts';
 
 type Catalogue = typeof metricCatalogue;
@@ -13,19 +13,19 @@ export interface Sample<N extends MetricName = MetricName> {
   readonly value: number;
 }
 
-/** The value at the moment when Prometheus asks; undefined: no value now. */
+/** The value at scrape time, or undefined if there is none. */
 export type Reading<N extends MetricName> = number | readonly Sample<N>[] | undefined;
 
 export interface Metrics {
-  /** Raises a counter, by default by 1. */
+  /** Increments a counter, by 1 by default. */
   count<N extends NamesOf<'counter'>>(name: N, labels: Labels<N>, by?: number): void;
   /** Adds a value to a histogram, in the unit of the metric. */
   observe<N extends NamesOf<'histogram'>>(name: N, labels: Labels<N>, value: number): void;
-  /** Prometheus gets the result of `read` from now on. A later call replaces an earlier one. */
+  /** Registers a callback that supplies the value at scrape time, replacing any previous one. */
   read<N extends NamesOf<'gauge' | 'counter'>>(name: N, read: () => Reading<N> | Promise<Reading<N>>): void;
 }
 
-/** Counts nothing. */
+/** A no-op implementation. */
 export const noMetrics: Metrics = {
   count: () => undefined,
   observe: () => undefined,

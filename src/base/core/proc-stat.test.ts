@@ -13,6 +13,6 @@ test.each(['sh', 'a) R 9 9 9', 'two words', ')'])(
   },
 );
 
-test('what is no stat has no field', () => {
+test('returns an empty field for empty input', () => {
   expect(statField('', 'startTime')).toBe('');
 });

@@ -1,7 +1,7 @@
-/** Reads JSON from outside. */
+/** Parses and validates untrusted JSON. */
 import type { z } from 'zod';
 
-/** Undefined when it is no JSON of this shape. */
+/** Returns undefined if the text is not valid JSON or does not match the schema. */
 export function readJson<T>(schema: z.ZodType<T>, text: string): T | undefined {
   try {
     return schema.parse(JSON.parse(text));

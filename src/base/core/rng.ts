@@ -26,7 +26,7 @@ export function intBetween(rng: Rng, low: number, high: number): number {
 
 const alphabet = '0123456789abcdefghijklmnopqrstuvwxyz';
 
-/** With all pairs of letters, a name needs half as many steps. */
+/** Precomputed letter pairs halve the concatenations per name. */
 const letters = alphabet.split('');
 const pairs = letters.flatMap((first) => letters.map((second) => first + second));
 

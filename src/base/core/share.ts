@@ -1,6 +1,4 @@
-/**
- * A number in [0, 1) that depends only on the name: FNV-1a with murmur's last step, because names differ at their end.
- */
+/** Hashes a name to [0, 1). Uses FNV-1a plus MurmurHash's finalizer, because names often differ only at the end. */
 export function shareOf(name: string): number {
   let hash = 0x811c9dc5;
   for (const character of name) {

@@ -8,16 +8,13 @@ interface Item {
 }
 const byKey = (a: Item, b: Item): number => a.key - b.key;
 
-test.each([0, 1, 4_096, 4_097, 12_289, 30_000])(
-  'sorts %i items as sort does, equal ones in their order',
-  (size) => {
-    const rng = seededRng(size);
-    const items = Array.from({ length: size }, (_, place): Item => ({ key: intBetween(rng, 0, 500), place }));
-    expect(allAtOnce(sortSteps(items, byKey))).toEqual(items.toSorted(byKey));
-  },
-);
+test.each([0, 1, 4_096, 4_097, 12_289, 30_000])('sorts %i items stably, like Array.sort', (size) => {
+  const rng = seededRng(size);
+  const items = Array.from({ length: size }, (_, place): Item => ({ key: intBetween(rng, 0, 500), place }));
+  expect(allAtOnce(sortSteps(items, byKey))).toEqual(items.toSorted(byKey));
+});
 
-test('a step compares no more than it has to for its items', () => {
+test('bounds the number of comparisons per step', () => {
   const rng = seededRng(7);
   const items = Array.from({ length: 40_000 }, () => rng.next());
   let count = 0;
@@ -31,6 +28,6 @@ test('a step compares no more than it has to for its items', () => {
     count = 0;
   }
   expect(most.length).toBeGreaterThan(30);
-  // n log2 n of 4,096.
+  // n log2 n for n = 4,096.
   expect(Math.max(...most)).toBeLessThan(12 * 4_096);
 });

@@ -11,9 +11,9 @@ test.each([
   [99.97 * 2 ** 30, '100G'],
   [5_000 * 2 ** 30, '4.9T'],
   [2 ** 51, '2P'],
-])('%d bytes are %s', (bytes, text) => expect(formatBytes(bytes)).toBe(text));
+])('formats %d bytes as %s', (bytes, text) => expect(formatBytes(bytes)).toBe(text));
 
-test('mebibytes are whole, and read like the same number of bytes', () => {
+test('formatMb rounds to whole mebibytes and matches formatBytes', () => {
   const sizes = [0, 3.4, 128, 1_023.6, 1_536, 15_872, 204_800];
   expect(sizes.map(formatMb)).toEqual(['0M', '3M', '128M', '1G', '1.5G', '15.5G', '200G']);
   expect(formatBytes(15_872 * 2 ** 20)).toBe('15.5G');
@@ -23,7 +23,7 @@ test('a size fits a column of five characters', () => {
   for (let bytes = 1; bytes < 2 ** 55; bytes *= 1.003) expect(formatBytes(bytes)).toMatch(/^.{2,5}$/);
 });
 
-test('counts and lists', () => {
+test('pluralizes counts and truncates lists', () => {
   expect([0, 1, 2].map((count) => plural(count, 'cell'))).toEqual(['0 cells', '1 cell', '2 cells']);
   const all = ['a', 'b', 'c'];
   expect([someOf(all, 3), someOf(all, 2)]).toEqual(['a, b, c', 'a, b and 1 more']);
@@ -37,4 +37,4 @@ test.each([
   ['a $b', "'a $b'"],
   ['~', "'~'"],
   ["it's", "'it'\\''s'"],
-])('a shell reads %j from %s', (word, typed) => expect(shellWord(word)).toBe(typed));
+])('quotes %j as %s', (word, typed) => expect(shellWord(word)).toBe(typed));

@@ -2,11 +2,11 @@
 
 const mebibyte = 2 ** 20;
 
-/** In 1024s and in at most five characters: `512B`, `1.5K`, `20M`, `15.5G`, `128G`, `2.1T`. */
+/** Formats a size in binary units and at most five characters: `512B`, `1.5K`, `20M`, `15.5G`, `128G`, `2.1T`. */
 export function formatBytes(bytes: number): string {
   let amount = bytes;
   for (const unit of 'BKMGT') {
-    // A tenth of a gibibyte still decides whether something fits.
+    // Keep a decimal for longer from GiB up, where a tenth can decide whether a workload fits.
     const tenthsBelow = unit === 'B' ? 0 : unit === 'K' || unit === 'M' ? 10 : 100;
     const shown = amount < tenthsBelow ? Math.round(amount * 10) / 10 : Math.round(amount);
     if (shown < 1_024) return `${shown}${unit}`;
@@ -15,7 +15,7 @@ export function formatBytes(bytes: number): string {
   return `${Math.round(amount)}P`;
 }
 
-/** For what is counted in mebibytes: never less than whole ones. */
+/** Formats a size given in MiB, rounded to a whole MiB. */
 export function formatMb(mb: number): string {
   const whole = Math.round(mb);
   return whole < 1 ? `${whole}M` : formatBytes(whole * mebibyte);
@@ -24,7 +24,7 @@ export function formatMb(mb: number): string {
 /** `1 instance`, `2 instances`. */
 export const plural = (count: number, word: string): string => `${count} ${word}${count === 1 ? '' : 's'}`;
 
-/** At most `max` characters. It cuts no surrogate pair in two. */
+/** Truncates to `max` characters without splitting a surrogate pair. */
 export const clipped = (text: string, max: number): string =>
   text.length <= max ? text : `${text.slice(0, max - 1).replace(/\p{Cs}$/u, '')}…`;
 
@@ -37,10 +37,10 @@ export function someOf(items: readonly (string | number)[], max: number, separat
   return items.slice(0, max).join(`${separator} `) + (more !== '' && separator === ';' ? `;${more}` : more);
 }
 
-/** At most `max` lines, and one that counts the rest. */
+/** Keeps the first `max` lines, followed by a count of the rest. */
 export const someLines = (lines: readonly string[], max: number): readonly string[] =>
   lines.length > max ? [...lines.slice(0, max), `…${andMore(lines.length - max)}`] : lines;
 
-/** The word as one would type it in a shell: in quotes, if it needs them. */
+/** Quotes a word for the shell if necessary. */
 export const shellWord = (word: string): string =>
   /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;

@@ -5,7 +5,7 @@ import { exactSpan, goDuration, naturalKey, roughSpan, spanOf } from './words.ts
 const sorted = (names: readonly string[]): string[] =>
   [...names].sort((a, b) => (naturalKey(a) < naturalKey(b) ? -1 : naturalKey(a) > naturalKey(b) ? 1 : 0));
 
-test('numbers are in the order of what they count, capitals beside small letters', () => {
+test('sorts numbers numerically and ignores case', () => {
   const inOrder = ['api/0', 'web/2', 'Web/10', 'web/10/suspect', 'web-2/0', 'web-10/0', 'zone'];
   expect(sorted([...inOrder].reverse())).toEqual([
     'api/0',
@@ -18,7 +18,7 @@ test('numbers are in the order of what they count, capitals beside small letters
   ]);
 });
 
-test('leading zeros do not count, and long names are compared by their beginning', () => {
+test('ignores leading zeros and truncates long names', () => {
   expect(naturalKey('cell-007')).toBe(naturalKey('cell-7'));
   expect(naturalKey('x'.repeat(10_000)).length).toBeLessThan(300);
 });
@@ -30,11 +30,11 @@ test.each([
   ['n007b10', 'n17b210'],
   ['000', '10'],
   ['a1', 'a11'],
-])('%j is ordered by %j', (name, key) => {
+])('%j has the sort key %j', (name, key) => {
   expect(naturalKey(name)).toBe(key);
 });
 
-test('any two numbers behind the same letters', () => {
+test('orders any two numbers with the same prefix numerically', () => {
   fc.assert(
     fc.property(fc.nat(), fc.nat(), (a, b) => {
       expect(naturalKey(`n${a}`) < naturalKey(`n${b}`)).toBe(a < b);
@@ -48,7 +48,7 @@ test.each([
   [192_000, '3m'],
   [14_700_000, '4h'],
   [400 * 86_400_000, '400d'],
-])('%i ms are %s for a screen that does not count seconds', (ms, text) => {
+])('roughSpan formats %i ms as %s', (ms, text) => {
   expect(roughSpan(ms)).toBe(text);
 });
 
@@ -69,6 +69,6 @@ test.each([
   [1_500, '1s500ms', '1.5s'],
   [5_400_000, '1h30m', '1h30m0s'],
   [172_800_000, '48h', '48h0m0s'],
-])('%d ms are exactly %s, and %s in Go', (ms, exact, inGo) => {
+])('formats %d ms as %s exactly and as %s in Go style', (ms, exact, inGo) => {
   expect([exactSpan(ms), goDuration(ms)]).toEqual([exact, inGo]);
 });

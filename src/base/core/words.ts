@@ -12,7 +12,7 @@ export function spanOf(ms: number): string {
   return `${Math.max(0, Math.floor(ms / size))} ${word}`;
 }
 
-/** For sentences that stay on a screen, which does not count seconds: `<1 min`, `5 min`. */
+/** Omits seconds, for text that stays on screen: `<1 min`, `5 min`. */
 export const calmSpan = (ms: number): string => (ms < 60_000 ? '<1 min' : spanOf(ms));
 
 /** `calmSpan` for narrow columns: `<1m`, `9m`, `5h`, `6d`. */
@@ -29,7 +29,10 @@ export function exactSpan(ms: number): string {
   return parts.map(([count, unit]) => (count === 0 ? '' : `${count}${unit}`)).join('') || '0s';
 }
 
-/** As Go writes it, and so Compose and Diego: `500ms`, `1.5s`, `5m0s`. Only for texts that must equal theirs. */
+/**
+ * Formats a duration like Go, and therefore Compose and Diego: `500ms`, `1.5s`, `5m0s`. Use only where output must
+ * match theirs.
+ */
 export function goDuration(ms: number): string {
   if (ms === 0) return '0s';
   if (ms < 1_000) return `${ms}ms`;
@@ -47,13 +50,13 @@ export function times(count: number): string {
 // People expect `web/2` before `web/10`, and capital letters beside small ones. Each name is turned into a key once,
 // and keys compare with `<`. This makes sorting 250,000 names cheap.
 
-/** Only the beginning of a longer name counts. */
+/** Longer names are compared by this many leading characters. */
 const orderedChars = 200;
 const zero = 48;
 
 /**
- * A key that sorts as people expect. Letters become small. Before each number stands a character for its length, so
- * that the shorter number comes first.
+ * Returns a natural sort key. Lowercases the name and prefixes each number with its length, so that shorter numbers
+ * sort first.
  */
 export function naturalKey(name: string): string {
   const text = (name.length > orderedChars ? name.slice(0, orderedChars) : name).toLowerCase();
@@ -72,18 +75,20 @@ export function naturalKey(name: string): string {
   return copied === 0 ? text : key + text.slice(copied);
 }
 
-/** False after the end. A regular expression here took most of the time to open a list of 250,000 rows. */
+/**
+ * Returns false past the end. Avoids a regular expression, which would dominate the time to open a 250,000-row list.
+ */
 function isDigit(text: string, at: number): boolean {
   const code = text.charCodeAt(at);
   return code >= zero && code <= zero + 9;
 }
 
-/** More names than this are not compared. A hint is not worth slowing the server down. */
+/** Caps the names compared, because a hint is not worth slowing down the server. */
 const maxCandidates = 2_000;
 
 /**
- * The known word that a mistyped one probably means. Undefined when none is close: at most a third of the letters may
- * differ, but always at least one.
+ * Returns the closest known word, or undefined if none is close. Allows an edit distance of a third of the word's
+ * length, or 1 for short words.
  */
 export function nearest(word: string, known: Iterable<string>): string | undefined {
   const limit = Math.max(1, Math.floor(word.length / 3));
@@ -106,7 +111,7 @@ export function didYouMean(word: string, known: Iterable<string>): string | unde
   return found === undefined ? undefined : `did you mean "${found}"?`;
 }
 
-/** The number of typing mistakes between two words. Two letters that changed places count as one. */
+/** The edit distance between two words. Swapping adjacent letters counts as one edit. */
 function editDistance(a: string, b: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, j) => j);

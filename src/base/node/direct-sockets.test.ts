@@ -32,7 +32,7 @@ test('the first peer with the key gets the socket, and then the port is closed',
   await socket.closed;
 });
 
-test('strangers get nothing, and do not keep the sender out', async () => {
+test('rejects peers without the key, and still accepts the sender', async () => {
   const { target } = await listening();
   const silent = connect(target.port, address).on('error', () => undefined);
   onTestFinished(() => void silent.destroy());
@@ -43,7 +43,7 @@ test('strangers get nothing, and do not keep the sender out', async () => {
   await sockets.dial(target, signal);
 });
 
-test('a peer that shows a certificate in place of the key gets no request', async () => {
+test('sends no request to a peer that presents a certificate instead of the key', async () => {
   const flags = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=other -keyout -';
   const pem = execFileSync('openssl', flags.split(' '), { stdio: 'pipe' });
   const onRequest = vi.fn();
@@ -61,14 +61,14 @@ test('a peer that shows a certificate in place of the key gets no request', asyn
   expect(onRequest).not.toHaveBeenCalled();
 });
 
-test('a second copy at the same time gets another port', async () => {
+test('uses another port for a concurrent copy', async () => {
   const { port } = (await listening()).target;
   const { target } = await listening(port);
   expect(target.port).not.toBe(port);
   await sockets.dial(target, signal);
 });
 
-test('a listener that nobody has dialled has no socket, and then takes none', async () => {
+test('take returns no socket before a peer connects, and stops listening', async () => {
   const { listener, target } = await listening();
   expect(listener.take()).toBeUndefined();
   await expect(sockets.dial(target, signal)).rejects.toMatchObject({ code: 'Unavailable' });

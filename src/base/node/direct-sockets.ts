@@ -1,6 +1,6 @@
 /**
- * A socket between two cells, for one copy. TLS 1.3 with a key that only this copy has proves each end to the other. A
- * certificate would let every cell of the cluster in.
+ * A direct socket between two cells for one copy. Both sides authenticate with a per-copy TLS 1.3 pre-shared key,
+ * because certificates would admit every cell in the cluster.
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -12,16 +12,16 @@ import { errnoOf } from '../core/errno.ts';
 import type { DirectSockets, Socket } from '../socket.ts';
 import { dialWith, wsAccept } from './ws-socket.ts';
 
-/** OpenSSL takes such a key only with SHA-256. */
+/** OpenSSL supports these pre-shared keys only with SHA-256. */
 const tls = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
 const connectionsMax = 16;
 const handshakeTimeout = 5_000;
-/** It fills several packets. A path that drops large ones so fails before the copy depends on it. */
+/** Spans several packets, so a path that drops large packets fails before the copy depends on it. */
 const trialBytes = 16 * 1024;
 
 const firstMessage = (socket: Socket) => socket.messages[Symbol.asyncIterator]().next();
 
-/** @param usualPort a second listener at the same time gets any free port */
+/** @param usualPort the preferred port. A concurrent listener uses any free port */
 export const directSockets = (usualPort = copyPort): DirectSockets => ({
   async listen(address) {
     const key = randomBytes(32);
@@ -71,7 +71,7 @@ export const directSockets = (usualPort = copyPort): DirectSockets => ({
       {
         ...tls,
         pskCallback: () => ({ psk: Buffer.from(key, 'hex'), identity: 'copy' }),
-        // Node asks this only about a peer that shows a certificate in place of the key.
+        // Node calls this only if the peer presents a certificate instead of the key.
         checkServerIdentity: () => new Error('the peer does not have the shared key'),
       },
     );

@@ -23,8 +23,8 @@ const open = (change: Partial<LineFileOptions> = {}) =>
 const linesOf = (name = 'x.jsonl'): string[] =>
   readFileSync(join(folder, name), 'utf8').trimEnd().split('\n');
 
-describe('a file of lines', () => {
-  test('does not exist before the first line, and then is for its owner alone', async () => {
+describe('lineFile', () => {
+  test('creates the file on the first write, with owner-only permissions', async () => {
     const file = open();
     await file.flush();
     expect(existsSync(join(folder, 'x.jsonl'))).toBe(false);
@@ -35,7 +35,7 @@ describe('a file of lines', () => {
     expect(statSync(join(folder, 'x.jsonl')).mode & 0o777).toBe(0o600);
   });
 
-  test('goes on where it ended before', async () => {
+  test('appends to an existing file', async () => {
     for (const line of ['before', 'after']) {
       const file = open();
       file.write(line);
@@ -44,7 +44,7 @@ describe('a file of lines', () => {
     expect(linesOf()).toEqual(['before', 'after']);
   });
 
-  test('two files hold the newest lines, neither above its bound', async () => {
+  test('rotates between two files, each within the size limit', async () => {
     const file = open();
     for (let n = 0; n < 100; n++) {
       file.write(`line ${String(n).padStart(40, '0')}`);
@@ -57,7 +57,7 @@ describe('a file of lines', () => {
     expect([...linesOf('x.jsonl.1'), ...linesOf()].length).toBeGreaterThan(20);
   });
 
-  test('drops what does not fit in memory, and says how much in its place', async () => {
+  test('drops lines beyond the buffer limit and records how many', async () => {
     const file = open({ pendingMaxChars: 30 });
     for (let n = 0; n < 8; n++) file.write(`line ${n} 34567`);
     await file.flush();
@@ -66,7 +66,7 @@ describe('a file of lines', () => {
     expect(linesOf()).toEqual(['line 0 34567', 'line 1 34567', 'dropped 6', 'later']);
   });
 
-  test('a folder that is gone stops nobody: it is told once, and counted when it is back', async () => {
+  test('warns once about a missing directory, and records the dropped lines when it appears', async () => {
     const told: string[] = [];
     const log: Log = { ...silentLog, warn: (event) => void told.push(event) };
     const file = open({ path: join(folder, 'sub', 'x.jsonl'), log });

@@ -1,6 +1,6 @@
 /**
- * Adds lines to a file in the background, so that the caller never waits. When the file is full, it starts a new one.
- * If too many lines wait, it drops some and writes a line that says how many.
+ * Appends lines to a file in the background, so that callers never wait. Rotates the file when it is full. If too many
+ * lines are pending, drops some and records how many.
  */
 import { appendFile, rename, stat, truncate } from 'node:fs/promises';
 import { messageOf } from '../core/errors.ts';
@@ -8,11 +8,9 @@ import type { Log } from '../log.ts';
 
 export interface LineFileOptions {
   readonly path: string;
-  /**
-   * The most bytes of one file. The previous file is kept as `PATH.1`, so both together take at most twice as much.
-   */
+  /** The maximum file size. The previous file is kept as `PATH.1`, so total usage is at most twice this. */
   readonly maxBytes: number;
-  /** How many characters may wait to be written. */
+  /** The maximum number of buffered characters. */
   readonly pendingMaxChars: number;
   /** The line that replaces the dropped lines. */
   droppedLine(count: number): string;
@@ -26,7 +24,7 @@ export interface LineFile {
   flush(): Promise<void>;
 }
 
-/** Opens the file only when the first line comes. */
+/** Opens the file lazily, on the first write. */
 export function lineFile(options: LineFileOptions): LineFile {
   const file = new BackgroundFile(options);
   return { write: (line) => file.write(line), flush: () => file.flush() };
@@ -69,7 +67,7 @@ class BackgroundFile {
 
   #tellDropped(): void {
     const { path, log } = this.#options;
-    // While the file cannot be written, the log already says so.
+    // A failing file has already been reported in the log.
     if (!this.#hasFailed) log.warn('lines.dropped', { path, lines: this.#dropped });
     this.#take(this.#options.droppedLine(this.#dropped));
     this.#dropped = 0;
@@ -115,7 +113,7 @@ class BackgroundFile {
     try {
       await appendFile(path, text, { mode: 0o600 });
     } catch (error) {
-      // A full disk may have taken a part of the text. That must not stand before the next line.
+      // A full disk may have accepted a partial write. Remove it so that it does not corrupt the next line.
       await truncate(path, this.#size).catch(() => undefined);
       throw error;
     }
@@ -124,7 +122,7 @@ class BackgroundFile {
 
   /** A full disk fails every write, so only the first failure is logged. */
   #fail(error: unknown): void {
-    // Somebody may have moved the file meanwhile.
+    // Reread the size next time, in case the file was moved.
     this.#size = undefined;
     if (this.#hasFailed) return;
     this.#hasFailed = true;

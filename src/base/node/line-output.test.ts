@@ -20,7 +20,7 @@ beforeEach(() => {
 });
 afterEach(() => vi.useRealTimers());
 
-test('lines that cannot be written wait, and come whole and in order once they can', async () => {
+test('buffers lines while writes fail, then writes them intact and in order', async () => {
   const out = output();
   disk.takes = 3;
   out.write('one\n');
@@ -34,7 +34,7 @@ test('lines that cannot be written wait, and come whole and in order once they c
   expect(out.trouble).toBeUndefined();
 });
 
-test('what is too much is dropped, and the number stands in its place', async () => {
+test('drops lines beyond the buffer limit and reports how many', async () => {
   const out = output();
   disk.error = 'EROFS';
   const line = `${'x'.repeat(1_023)}\n`;
@@ -49,7 +49,7 @@ test('what is too much is dropped, and the number stands in its place', async ()
   expect(lines.at(-2)).toBe(`${lost} dropped: EROFS`);
 });
 
-/** Logs through the real log, with standard error as given, and ends. */
+/** A program that writes to the real log and then exits. */
 const program = `
   import { pinoLog } from '${new URL('./pino-log.ts', import.meta.url).href}';
   const log = pinoLog('info');
@@ -57,7 +57,7 @@ const program = `
   setTimeout(() => process.exit(7), 100);`;
 
 test.each(['a full disk', 'a pipe that nobody reads', 'a closed pipe'])(
-  'a process whose log goes to %s lives and ends',
+  'a process that logs to %s keeps running and exits normally',
   async (where) => {
     vi.useRealTimers();
     const stderr = where === 'a full disk' ? openSync('/dev/full', 'w') : 'pipe';

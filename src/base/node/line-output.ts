@@ -7,13 +7,13 @@ import { write as writeFile, writeSync } from 'node:fs';
 import type { Millis } from '../../model/ids.ts';
 import { errnoOf } from '../core/errno.ts';
 
-/** How many characters may wait. The oldest lines are kept, because they say what went wrong. */
+/** The maximum number of buffered characters. The oldest lines are kept, because they show what went wrong. */
 const waitingMaxChars = 1024 * 1024;
 const writeMaxChars = 64 * 1024;
-/** A slow reader soon makes room in a pipe; a full disk needs longer. */
+/** A blocked pipe usually drains quickly, while a full disk takes longer to recover. */
 const blockedRetryMs = 50;
 const failedRetryMs = 1_000;
-/** At the end of the process, how often to try again for a slow reader. */
+/** The number of retries for a slow reader at process exit. */
 const lastTries = 10;
 
 export interface LineOutputOptions {
@@ -74,7 +74,7 @@ export class LineOutput {
     this.#start();
   }
 
-  /** At the end of the process: writes as many waiting lines as it can at once. */
+  /** Synchronously flushes as many buffered lines as possible at process exit. */
   end(): void {
     clearTimeout(this.#retry);
     // Node finishes a write that has begun before the process ends.
@@ -136,7 +136,7 @@ export class LineOutput {
     this.#current = rest === undefined || rest.length === 0 ? undefined : rest;
   }
 
-  /** Some of the waiting lines, as bytes. */
+  /** Takes the next batch of buffered lines, as bytes. */
   #next(): Uint8Array | undefined {
     if (this.#waiting.length === 0) this.#tellDropped();
     if (this.#waiting.length === 0) return undefined;

@@ -13,7 +13,7 @@ async function listen(port = 0): Promise<MetricsListener> {
   return await listenMetrics({ host: '127.0.0.1', port, metrics, log: silentLog });
 }
 
-test('answers GET /metrics with what this process takes, and nothing else', async () => {
+test('serves process metrics at GET /metrics and returns 404 otherwise', async () => {
   open = await listen();
   const at = `http://127.0.0.1:${open.port}`;
   const answer = await fetch(`${at}/metrics`);
@@ -29,7 +29,7 @@ test('answers GET /metrics with what this process takes, and nothing else', asyn
   expect((await fetch(`${at}/metrics`, { method: 'POST' })).status).toBe(404);
 });
 
-test('a port that is taken is told with what to do', async () => {
+test('reports a port that is already in use', async () => {
   open = await listen();
   await expect(listen(open.port)).rejects.toMatchObject({
     code: 'ResourceConflict',

@@ -20,7 +20,7 @@ export interface MetricsListener {
 }
 
 const requestDeadlineMs = 10_000;
-/** Enough for a few Prometheus servers; others wait. */
+/** Enough for a few Prometheus servers. */
 const connectionsMax = 32;
 
 /** Throws `ResourceConflict` when the port is taken, `InvalidConfig` when the address cannot be listened on. */

@@ -16,7 +16,7 @@ const program = `
   }
 `;
 
-test('data that passes through a large process does not make it collect its heap again and again', async () => {
+test('streaming buffers through a large heap does not trigger repeated full GCs', async () => {
   const flags = ['--expose-gc', '--trace-gc', '--input-type=module', '--eval', program];
   const { stdout } = await promisify(execFile)(process.execPath, flags);
   expect(stdout).toContain('held');

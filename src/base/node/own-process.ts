@@ -5,9 +5,9 @@ import type { Metrics } from '../core/metrics.ts';
 
 /** Sets when V8 collects the whole heap. With 250,000 instances, each collection takes a second or two. */
 export function paceCollections(): void {
-  // By itself V8 lets a heap grow to several times what it holds. 10 % more growth costs 40 MB.
+  // By default, V8 lets the heap grow to several times its live size. Each extra 10% of growth costs 40 MB.
   setFlagsFromString('--heap-growing-percent=55');
-  // By itself V8 also collects after each 64 MB of buffers. A large server then passes on data five times slower.
+  // By default, V8 also collects after every 64 MB of buffers, which makes a large server relay data five times slower.
   setFlagsFromString('--external-memory-accounted-in-global-limit');
 }
 
@@ -27,7 +27,7 @@ export function limitYoungGeneration(): void {
   }).observe({ entryTypes: ['gc'] });
 }
 
-/** Metrics of this process, read only when Prometheus asks. */
+/** Registers process metrics, which are read only at scrape time. */
 export function readProcess(metrics: Metrics, version: string): void {
   const startedAtSeconds = performance.timeOrigin / 1_000;
   metrics.read('process_cpu_seconds_total', () => {

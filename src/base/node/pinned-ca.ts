@@ -1,6 +1,6 @@
 /**
- * Reads the certificate of the cluster's CA from a server that this host does not know yet. It accepts only
- * the CA whose hash is in the join token. An attacker in between would have another one, and gets no secret.
+ * Fetches the cluster CA's certificate from a server that this host does not trust yet. Accepts only the CA whose hash
+ * is in the join token, so a man in the middle never receives the secret.
  */
 
 import { createHash, timingSafeEqual } from 'node:crypto';
@@ -15,8 +15,8 @@ const deadlineMs = 5_000;
 const chainMax = 4;
 
 /**
- * Returns the CA's certificate, as PEM.
- * @throws SkepError `Unauthenticated` for a server of another cluster, `Unavailable` when nobody answers
+ * Returns the CA's certificate as PEM.
+ * @throws SkepError `Unauthenticated` for another cluster's server, or `Unavailable` if there is no response
  */
 export function fetchCa(address: string, pin: Uint8Array, signal: AbortSignal): Promise<string> {
   const { host, port } = splitPort(address) ?? { host: address, port: 443 };
@@ -24,10 +24,10 @@ export function fetchCa(address: string, pin: Uint8Array, signal: AbortSignal): 
     const socket = connect({
       host,
       port,
-      // While the CAs are being replaced, a server has certificates of both. This names the one that we know.
+      // During a CA rotation, a server has certificates from both CAs. This selects the pinned one.
       servername: caName(pin),
       minVersion: 'TLSv1.3',
-      // This function itself checks who answers. It sends nothing before that.
+      // The pin is checked below, and no data is sent.
       rejectUnauthorized: false,
       timeout: deadlineMs,
       signal,

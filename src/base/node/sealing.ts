@@ -18,7 +18,7 @@ const nonceBytes = 12;
 const tagBytes = 16;
 const bytesOf = (text: string): Buffer => Buffer.from(text, 'base64url');
 
-/** Serves as a key for values, or as a private key. */
+/** A random key for use as a symmetric or private key. */
 export const randomKey = (): string => randomBytes(32).toString('base64url');
 
 export const idOfKey = (key: string): string =>
@@ -40,14 +40,14 @@ function decrypt(key: Buffer, boundTo: string, text: string): Buffer {
   return Buffer.concat([cipher.update(bytes.subarray(nonceBytes, -tagBytes)), cipher.final()]);
 }
 
-/** The text names its format and its key: `1.ID.BYTES`. */
+/** Returns `1.ID.BYTES`: the format version, the key ID and the ciphertext. */
 export const sealValue = (key: string, boundTo: string, value: Uint8Array): string =>
   `1.${idOfKey(key)}.${encrypt(bytesOf(key), boundTo, value)}`;
 
-/** Undefined: this is no sealed text. */
+/** Returns undefined if the text is not a sealed value. */
 export const keyIdIn = (sealed: string): string | undefined => /^1\.([0-9a-f]{16})\./.exec(sealed)?.[1];
 
-/** Undefined: the text was changed, or belongs to another key or place. */
+/** Returns undefined if the text was tampered with, or sealed with a different key or `boundTo`. */
 export function openValue(key: string, boundTo: string, sealed: string): Buffer | undefined {
   try {
     return decrypt(bytesOf(key), boundTo, sealed.split('.')[2] ?? '');
@@ -71,14 +71,14 @@ function agreedKey(own: string, other: string, salt: string): Buffer {
   return Buffer.from(hkdfSync('sha256', shared, salt, 'skep wrapped key', 32));
 }
 
-/** As `age` does it: the sender has a key pair for this one message. */
+/** Uses an ephemeral sender key pair, like `age`. */
 export function wrapKey(key: string, publicKey: string): string {
   const once = randomKey();
   const sender = publicKeyOf(once);
   return `${sender}.${encrypt(agreedKey(once, publicKey, sender + publicKey), '', bytesOf(key))}`;
 }
 
-/** Undefined: the text was changed, or is for somebody else. */
+/** Returns undefined if the text was tampered with or wrapped for a different key. */
 export function unwrapKey(wrapped: string, privateKey: string): string | undefined {
   const [sender = '', text = ''] = wrapped.split('.');
   try {
@@ -89,11 +89,11 @@ export function unwrapKey(wrapped: string, privateKey: string): string | undefin
   }
 }
 
-/** It takes 128 MiB and some tenths of a second, so that guessing is slow. */
+/** The scrypt cost: 128 MiB and a few tenths of a second, to slow down guessing. */
 const cost = { N: 2 ** 17, maxmem: 2 ** 28 };
 const newSalt = (): string => randomBytes(16).toString('base64url');
 
-/** The private key of a passphrase. */
+/** Derives a private key from a passphrase. */
 export const keyOfPassphrase = (passphrase: string, salt: string): string =>
   scryptSync(passphrase.normalize('NFC'), bytesOf(salt), 32, cost).toString('base64url');
 
@@ -102,7 +102,7 @@ export function lockOf(passphrase: string): PassphraseLock {
   return { salt, publicKey: publicKeyOf(keyOfPassphrase(passphrase, salt)) };
 }
 
-/** The same for a server, whose thread must not wait. */
+/** An asynchronous `lockOf` for servers, which must not block the event loop. */
 export const lockInBackground = (passphrase: string, salt = newSalt()): Promise<PassphraseLock> =>
   new Promise((resolve, reject) =>
     scrypt(passphrase.normalize('NFC'), bytesOf(salt), 32, cost, (error, key) =>

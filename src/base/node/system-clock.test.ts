@@ -3,7 +3,7 @@ import { systemClock } from './system-clock.ts';
 
 const never = new AbortController().signal;
 
-test('what is due already comes at once, and Node has nothing to warn of', async () => {
+test('handles negative delays without a Node warning', async () => {
   const warned: string[] = [];
   const note = ({ name }: Error): void => void warned.push(name);
   process.on('warning', note);
@@ -13,7 +13,7 @@ test('what is due already comes at once, and Node has nothing to warn of', async
   expect(warned).toEqual([]);
 });
 
-test('what is a month away does not come at once', async () => {
+test('a month-long timer does not fire immediately', async () => {
   let came = false;
   const timer = systemClock.after(31 * 86_400_000, () => {
     came = true;

@@ -1,10 +1,13 @@
 /** The real clock. */
 import type { Clock } from '../clock.ts';
 
-/** With a longer time Node waits only 1 ms, and prints a warning across the screen. */
+/** For longer delays, Node fires after 1 ms and prints a warning. */
 const timerMaxMs = 2 ** 31 - 1;
 
-/** The monotonic clock starts here, so 0 is long ago. It ignores the time of day, so each host has its own beat. */
+/**
+ * An offset that puts monotonic time 0 in the distant past. It is independent of the wall clock, so hosts do not tick
+ * in lockstep.
+ */
 const startMs = 1e12;
 
 const timerMs = (ms: number): number => Math.min(Math.max(0, ms), timerMaxMs);

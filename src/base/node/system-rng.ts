@@ -14,7 +14,7 @@ export const systemRng: Rng = {
     }
     const high = drawn[used] as number;
     const low = drawn[used + 1] as number;
-    // Erases used numbers, so that nobody who reads this memory later learns names that exist.
+    // Erase used numbers, so that generated names cannot be recovered from this memory.
     drawn[used] = 0;
     drawn[used + 1] = 0;
     used += 2;

@@ -1,4 +1,4 @@
-/** Sends a try to a port of another host. */
+/** Probes a port on another host. */
 
 import { createSocket } from 'node:dgram';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -6,11 +6,11 @@ import { withPort } from '../../model/address.ts';
 import type { Protocol } from '../../model/service.ts';
 import { tcpProblem } from './tcp-probe.ts';
 
-/** A bad line may lose one or two. */
+/** Sends several, because a lossy network may drop one or two. */
 const datagrams = 4;
 const pauseMs = 100;
 
-/** Why no TCP connection was made, or ''. Only the other host can say whether UDP has arrived. Never rejects. */
+/** Returns the TCP connection error, or ''. Only the receiver can tell whether a UDP probe arrived. Never rejects. */
 export async function tryPort(to: { address: string; port: number; protocol: Protocol }): Promise<string> {
   if (to.protocol === 'tcp') return await tcpProblem(withPort(to.address, to.port));
   const socket = createSocket('udp4').on('error', () => undefined);

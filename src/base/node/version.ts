@@ -10,7 +10,7 @@ export function version(): string {
       };
       if (found.name === 'skep' && typeof found.version === 'string') return found.version;
     } catch {
-      // Try the next place.
+      // Try the next path.
       continue;
     }
   }

@@ -34,7 +34,7 @@ async function connected(options: { answers: boolean }): Promise<{ socket: Socke
 
 const nextPing = () => new Promise((resolve) => peer.once('ping', resolve));
 
-/** Moves time by one interval, and lets what it causes travel there and back. */
+/** Advances the clock by one ping interval, waits for the ping and sends one back. */
 async function beat(clock: VirtualClock): Promise<void> {
   const ping = nextPing();
   await clock.advance(5_000);
@@ -42,7 +42,7 @@ async function beat(clock: VirtualClock): Promise<void> {
   await new Promise((resolve) => peer.ping(undefined, undefined, () => resolve(undefined)));
 }
 
-test('a peer that says nothing for more than ten seconds is dead', async () => {
+test('closes the socket after more than ten seconds of silence', async () => {
   const { socket, clock } = await connected({ answers: false });
   for (let i = 0; i < 2; i++) {
     const ping = nextPing();
@@ -54,7 +54,7 @@ test('a peer that says nothing for more than ten seconds is dead', async () => {
   expect(clock.pendingTimers).toBe(0);
 });
 
-test('pings of the peer are as good as answers, and so the socket lives', async () => {
+test("the peer's pings keep the socket alive", async () => {
   const { socket, clock } = await connected({ answers: false });
   let ended = false;
   void socket.closed.then(() => {
@@ -83,7 +83,7 @@ test('a message may take half a minute while its parts arrive', async () => {
 test.each([
   ['both ends talk', true, 0],
   ['only the peer talks, which must hear of this end', false, 2],
-])('pings when %s', async (_, sends, expected) => {
+])('sends pings only if needed when %s', async (_, sends, expected) => {
   const { socket, clock } = await connected({ answers: false });
   const messages = socket.messages[Symbol.asyncIterator]();
   let pings = 0;
@@ -99,7 +99,7 @@ test.each([
   expect(pings).toBe(expected);
 });
 
-test('an end that does not read does not judge its peer', async () => {
+test('does not time out the peer while reading is paused', async () => {
   const { socket, clock } = await connected({ answers: false });
   for (let i = 0; i < 200; i++) peer.send('x'.repeat(4_096));
   await new Promise((resolve) => setImmediate(resolve));
@@ -119,7 +119,7 @@ test('an end that does not read does not judge its peer', async () => {
   expect(count).toBe(200);
 });
 
-test('a ping resolves with the first sign of life, or with the end', async () => {
+test('ping resolves to true on a response and to false on close', async () => {
   const { socket } = await connected({ answers: true });
   expect(await socket.ping()).toBe(true);
   const { socket: silent } = await connected({ answers: false });

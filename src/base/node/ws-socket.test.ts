@@ -65,14 +65,14 @@ async function take(socket: Socket, count: number): Promise<(string | Uint8Array
   return taken;
 }
 
-test('text and binary arrive in order and as what they were', async () => {
+test('delivers text and binary messages in order, preserving their type', async () => {
   const { client, server } = await pair();
   await client.send('hello');
   await client.send(new Uint8Array([0, 255]));
   expect(await take(server, 2)).toEqual(['hello', Buffer.from([0, 255])]);
 });
 
-test('a reader that does not ask stops the sender, and loses nothing when it goes on', async () => {
+test('a stalled reader applies backpressure without losing messages', async () => {
   const { client, server } = await pair();
   const chunk = new Uint8Array(256 * 1024);
   const total = 400;
@@ -138,7 +138,7 @@ test.each(transports)('%s: most reads of large messages are freed', async (trans
   expect(unfreedBytes).toBeLessThan((count * size) / 3);
 });
 
-test('what the peer sent before it closed is still delivered', async () => {
+test('delivers messages that the peer sent before closing', async () => {
   const { client, server } = await pair();
   await client.send('last words');
   client.close(4001, 'done');
@@ -146,14 +146,14 @@ test('what the peer sent before it closed is still delivered', async () => {
   expect(await take(server, 2)).toEqual(['last words']);
 });
 
-test('sending into an ended socket says so', async () => {
+test('send rejects on a closed socket', async () => {
   const { client, server } = await pair();
   client.close();
   await server.closed;
   await expect(server.send('x')).rejects.toMatchObject({ code: 'Unavailable' });
 });
 
-test('dials a unix socket whose query holds a colon', async () => {
+test('dials a Unix socket URL whose query contains a colon', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-ws-'));
   cleanups.push(() => rmSync(folder, { recursive: true }));
   const path = join(folder, 'x.sock');
@@ -165,7 +165,7 @@ test('dials a unix socket whose query holds a colon', async () => {
   expect(await url).toBe('/v1/x?arg=http://a:1');
 });
 
-test('a refused upgrade gives back the error of the server', async () => {
+test("throws the server's error when an upgrade is rejected", async () => {
   const server = createServer((_request, response) => {
     response.writeHead(409, { 'content-type': 'application/json' });
     response.end(
@@ -184,7 +184,7 @@ test.each([
   ['ws+unix:///nonexistent/skep.sock:/v1/x', 'Unavailable', '/nonexistent/skep.sock'],
   ['ws://127.0.0.1:1/v1/x', 'Unavailable', '127.0.0.1:1'],
   ['http://127.0.0.1/', 'InvalidRequest', 'http://127.0.0.1/'],
-])('dialling %s is %s', async (url, code, said) => {
+])('dialling %s fails with %s', async (url, code, said) => {
   const error = (await wsDial(url, { signal }).catch((thrown: unknown) => thrown)) as SkepError;
   expect(error.code).toBe(code);
   expect(error.message).toContain(said);

@@ -1,9 +1,7 @@
 /**
- * Sockets over WebSockets, with the package `ws`.
- *
- * A slow reader slows the sender down: the socket pauses while too much waits for the reader, and `send` resolves
- * when the kernel has taken the data. Both ends send pings, and any byte counts as a sign of life. An end that has
- * paused reads no answers, so it does not judge the other end.
+ * The `Socket` implementation, based on `ws`. For backpressure, reading pauses while too much is queued, and `send`
+ * resolves once the kernel has accepted the data. Both sides send pings, and any byte proves liveness. A paused side
+ * cannot read pongs, so it never times out its peer.
  */
 import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
@@ -18,19 +16,19 @@ import type { Dial, Socket, SocketEnd } from '../socket.ts';
 import { systemClock } from './system-clock.ts';
 
 const maxPayloadBytes = 16 * 1024 * 1024;
-/** A ping this often … */
+/** The interval between pings. */
 const pingEveryMs = 5_000;
-/** … and the peer is dead when nothing at all has come from it for this long. */
+/** The peer is considered dead after this long without any data. */
 const deadAfterMs = 10_000;
 /** Reading pauses above either limit, and continues when the reader has caught up. */
 const queueMaxMessages = 64;
 const queueMaxBytes = 256 * 1024;
-/** How many reads of one message are freed. V8 collects the others. */
+/** The maximum number of read buffers tracked for freeing per message. V8 collects the rest. */
 const readsMax = 256;
 const handshakeDeadlineMs = 15_000;
 const errorBodyMaxBytes = 64 * 1024;
 
-/** Makes a Socket from an open WebSocket. After that nobody else may use the WebSocket. */
+/** Wraps an open WebSocket as a `Socket`, taking exclusive ownership of it. */
 export function wrapWebSocket(
   ws: WebSocket,
   stream: Duplex,
@@ -94,8 +92,8 @@ function gathering(stream: Duplex): () => void {
 }
 
 /**
- * `ws` copies a large message together from many reads of the stream. This frees those reads. `ws` reports a message
- * during its last read, so it is then done with all earlier ones.
+ * Frees the read buffers that `ws` concatenates into a large message. `ws` emits a message during its last read, so it
+ * has finished with all earlier ones by then.
  */
 function freeReads(ws: WebSocket, stream: Duplex): void {
   let reads: Buffer[] = [];
@@ -104,23 +102,23 @@ function freeReads(ws: WebSocket, stream: Duplex): void {
   });
   ws.on('message', (data: Buffer) => {
     const current = reads.at(-1)?.buffer;
-    // A small message is a view of a read, whose buffer must then stay.
+    // A small message is a view into a read buffer, which must not be freed.
     const unused = reads.filter(({ buffer }) => buffer !== data.buffer);
     reads = unused.filter(({ buffer }) => buffer === current);
     freeCovered(unused.filter(({ buffer }) => buffer !== current));
   });
-  // The answer to a ping is a view too. And an idle socket keeps nothing.
+  // A pong is a view into a read buffer too. Clearing the list also stops an idle socket from retaining buffers.
   for (const event of ['ping', 'pong'] as const) ws.on(event, () => (reads = []));
 }
 
 interface Inbox {
   readonly messages: AsyncIterable<string | Uint8Array>;
   readonly paused: boolean;
-  /** No more messages will come. Those that wait are still delivered. */
+  /** Marks the end of the stream. Queued messages are still delivered. */
   end(): void;
 }
 
-/** Queues what arrives for one reader and pauses the socket while too much waits. */
+/** Queues incoming messages for one reader, and pauses the socket while the queue is full. */
 function createInbox(ws: WebSocket): Inbox {
   const queue: (string | Uint8Array)[] = [];
   let queuedBytes = 0;
@@ -196,7 +194,7 @@ function watchPeer(ws: WebSocket, stream: Duplex, clock: Clock, isPaused: () => 
     heardAt = clock.monotonic();
     if (asking.length > 0) answer(true);
   };
-  // On a slow line, one message may take longer than the deadline.
+  // Count any data, because one message may outlast the deadline on a slow connection.
   stream.on('data', () => (heardAt = clock.monotonic()));
   for (const event of ['message', 'ping', 'pong'] as const) ws.on(event, heard);
   let timer: Timer | undefined;
@@ -206,7 +204,7 @@ function watchPeer(ws: WebSocket, stream: Duplex, clock: Clock, isPaused: () => 
       ws.terminate();
       return;
     }
-    // While messages go both ways, both ends have their sign of life.
+    // No ping is needed while messages flow in both directions.
     const isTalking = !isPaused() && clock.monotonic() - Math.min(heardAt, sentAt) < pingEveryMs / 2;
     if (ws.readyState === WebSocket.OPEN && !isTalking) ws.ping();
     timer = clock.after(toNextBeat(clock, pingEveryMs), beat);
@@ -215,7 +213,7 @@ function watchPeer(ws: WebSocket, stream: Duplex, clock: Clock, isPaused: () => 
   return {
     async ping() {
       if (ws.readyState !== WebSocket.OPEN) return false;
-      // This end has paused, so it would not see the answer.
+      // Reading is paused, so the pong would not be seen.
       if (isPaused()) return true;
       ws.ping();
       return await new Promise<boolean>((resolve) => asking.push(resolve));
@@ -230,7 +228,7 @@ function watchPeer(ws: WebSocket, stream: Duplex, clock: Clock, isPaused: () => 
   };
 }
 
-/** Some codes only describe an end (no status, lost connection) and must not be sent. They become 1011. */
+/** Reserved close codes must not be sent. 1005 (no status) becomes 1000, and the others become 1011. */
 function sendableCode(code: number): number {
   if (code === 1005) return 1000;
   const mayTravel = (code >= 1000 && code <= 1014 && code !== 1004 && code !== 1006) || code >= 3000;
@@ -263,10 +261,13 @@ function parseTarget(url: string): Target {
   return { url, address: new URL(url).host, socketPath: undefined };
 }
 
-/** Masks only protect proxies that read along. Inside TLS and on a local socket none can, and a mask of zeros spares both ends a pass over each byte. */
+/**
+ * Masking only protects proxies that inspect traffic, which is impossible over TLS or a local socket. A zero mask saves
+ * both sides a pass over the data.
+ */
 const noMask = (mask: Buffer): void => void mask.fill(0);
 
-/** Opens a WebSocket, as `Dial` in base/socket.ts says. Gives up after 15 s. */
+/** Implements `Dial` from base/socket.ts, with a 15 s timeout. */
 export const wsDial: Dial = async (url, { signal, headers = {}, tls, through }) => {
   const secure = tls && { ...tlsConnection(tls), ...(through && { socket: through }) };
   return await dialWith(url, signal, headers, secure).catch((error: unknown) => {
@@ -333,7 +334,7 @@ async function refusalOf(response: IncomingMessage, address: string): Promise<Sk
     const body: unknown = JSON.parse(text);
     if (typeof body === 'object' && body !== null && 'error' in body) return errorFromBody(body);
   } catch {
-    // Not JSON, so this is no agent of Skep. The error below says so.
+    // Not JSON, so this is not a Skep agent. Fall through to the generic error.
   }
   return new SkepError(
     'Unavailable',
@@ -344,7 +345,7 @@ async function refusalOf(response: IncomingMessage, address: string): Promise<Sk
   );
 }
 
-/** One for each limit of the message size. */
+/** One acceptor per message size limit. */
 const acceptors = new Map<number, WebSocketServer>();
 
 function acceptorFor(maxPayload: number): WebSocketServer {

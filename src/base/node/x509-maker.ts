@@ -43,7 +43,7 @@ export const x509Maker: CertificateMaker = {
     const x509 = await load();
     const certificate = new x509.X509Certificate(x509.PemConverter.decodeFirst(pem));
     const keyId = certificate.getExtension(x509.AuthorityKeyIdentifierExtension)?.keyId;
-    // As in DER, where a first bit that is set would make the number negative.
+    // Pad as in DER, where a set top bit would make the number negative.
     const serial = certificate.serialNumber.replace(/^(?=[89a-f])/i, '00');
     return keyId && [keyId, serial].map((hex) => Buffer.from(hex, 'hex').toString('base64url')).join('.');
   },
@@ -131,7 +131,7 @@ async function signedRequest(
   return `${made.toString('pem')}\n`;
 }
 
-/** The key of a request that is signed by it: whoever asks has it. */
+/** Returns the request's public key after verifying its signature, which proves possession of the private key. */
 async function requestedKey(request: string): Promise<InstanceType<X509['PublicKey']>> {
   const x509 = await load();
   try {
@@ -151,7 +151,7 @@ async function requestedKey(request: string): Promise<InstanceType<X509['PublicK
 }
 
 const newSerial = (): string => {
-  // The first bit is that of the sign: a serial number is positive.
+  // Clear the sign bit, because serial numbers must be positive.
   const bytes = randomBytes(16);
   bytes[0] = ((bytes[0] ?? 0) & 0x3f) | 0x40;
   return bytes.toString('hex');

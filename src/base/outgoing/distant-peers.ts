@@ -1,7 +1,7 @@
 import { setDefaultAutoSelectFamilyAttemptTimeout } from 'node:net';
 
 /**
- * When a name has several addresses, Node gives up each but the last after a fraction of a second. Another continent is
- * further away than that. This time allows for one lost packet too.
+ * For a name with several addresses, Node abandons all but the last after a fraction of a second, which is too short
+ * across continents. This timeout also allows for one lost packet.
  */
 export const waitForDistantPeers = (): void => setDefaultAutoSelectFamilyAttemptTimeout(2_000);

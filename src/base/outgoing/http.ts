@@ -1,4 +1,7 @@
-/** HTTP to peers outside the cluster, with the trust of trust.ts and through the host's proxy. It follows no redirect. */
+/**
+ * HTTP requests to peers outside the cluster, using the CAs from trust.ts and the host's proxy. Does not follow
+ * redirects.
+ */
 import { Agent, type IncomingMessage, type OutgoingHttpHeaders, request as plainRequest } from 'node:http';
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
 import type { Duplex } from 'node:stream';
@@ -10,18 +13,18 @@ export interface OutgoingRequest {
   readonly method?: string | undefined;
   readonly headers?: OutgoingHttpHeaders;
   readonly body?: string | undefined;
-  /** The deadline of the caller. It also ends the body of the answer. */
+  /** The caller's deadline, which also aborts the response body. */
   readonly signal: AbortSignal;
 }
 
 /** Shorter than the time after which most servers close an unused connection. */
 const idleMs = 4_000;
 
-/** One request on a connection of its own. Resolves with an answer of any status. */
+/** Sends one request on its own connection. Resolves for any response status. */
 export const sendRequest = (url: URL, request: OutgoingRequest, trust: Trust): Promise<IncomingMessage> =>
   new HttpClient(trust, false).send(url, request);
 
-/** Keeps its connections for the next request. Clients share none, because each has its own trust. */
+/** Reuses connections between requests. Clients do not share connections, because their trust settings differ. */
 export class HttpClient {
   readonly #trust: Trust;
   readonly #keepAlive: boolean;
@@ -33,7 +36,7 @@ export class HttpClient {
     this.#keepAlive = keepAlive;
   }
 
-  /** Resolves with an answer of any status. */
+  /** Resolves for any response status. */
   async send(url: URL, { method, headers, body, signal }: OutgoingRequest): Promise<IncomingMessage> {
     signal.throwIfAborted();
     const proxy = chooseProxy(url, process.env);
@@ -43,7 +46,7 @@ export class HttpClient {
     const onProxySocket: ProxyHook = (socket) => {
       toProxy = socket.prependListener('error', (error) => reject(proxy ? proxyError(proxy, error) : error));
     };
-    // Node's request does not know the socket until the tunnel stands, so it cannot end it.
+    // Node attaches the socket to the request only once the tunnel is established, so destroy it here.
     const abort = (): void => {
       reject(signal.reason);
       toProxy?.destroy();
@@ -74,7 +77,7 @@ export class HttpClient {
     }
   }
 
-  /** Ends all connections. Unused ones also end by themselves. */
+  /** Closes all connections. Idle ones also close automatically. */
   close(): void {
     for (const agent of this.#agents.values()) agent.destroy();
     this.#agents.clear();
@@ -103,7 +106,7 @@ type ProxyHook = (socket: Duplex) => void;
 function reportProxySockets(agent: Agent): void {
   const connect = agent.createConnection.bind(agent);
   agent.createConnection = (options, done) => {
-    // Node would take the time of an unused connection as the deadline of the tunnel.
+    // Node would otherwise use the idle timeout as the deadline for establishing the tunnel.
     const socket = connect({ ...options, timeout: 0 }, done);
     if (socket) (options as { onProxySocket?: ProxyHook }).onProxySocket?.(socket);
     return socket;
@@ -126,7 +129,7 @@ function proxyError({ host }: URL, failure: object): ProxyError {
   );
 }
 
-/** Reads at most `maxBytes` of an answer. `isCut`: it had more, and its connection is closed. */
+/** Reads at most `maxBytes` of a response. If `isCut`, the body was truncated and the connection closed. */
 export async function readBody(
   answer: IncomingMessage,
   maxBytes: number,

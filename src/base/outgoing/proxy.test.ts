@@ -11,7 +11,7 @@ test.each([
   ['https://a.test', { HTTP_PROXY: 'http://p:1' }, undefined],
   ['http://a.test', { HTTPS_PROXY: 'http://p:1' }, undefined],
   ['http://a.test', { HTTP_PROXY: 'http://p:1' }, 'http://p:1/'],
-])('%s with %j takes %s', (url, environment, proxy) => expect(choose(url, environment)).toBe(proxy));
+])('%s with %j uses proxy %s', (url, environment, proxy) => expect(choose(url, environment)).toBe(proxy));
 
 test.each([
   ['localhost', '', true],
@@ -36,13 +36,13 @@ test.each([
 });
 
 test.each(['socks5://ann:s3cret@p:1', 'http://ann:s3cret@', 'http://ann:12/s3cret@p:1', 'ann:s3cret%@p:1'])(
-  'the proxy %s is refused without its password',
+  'rejects the proxy %s without revealing its password',
   (HTTPS_PROXY) => {
     expect(() => choose('https://a.test', { HTTPS_PROXY })).toThrow(/^HTTPS_PROXY .* not valid(?!.*s3cret)/);
   },
 );
 
-test('a program gets the variables of the proxy, and no others', () => {
+test('proxyVariables returns only non-empty proxy variables', () => {
   const own = { HTTPS_PROXY: 'p:1', http_proxy: 'p:2', NO_PROXY: 'a' };
   expect(proxyVariables({ ...own, TOKEN: 'x', https_proxy: '' })).toEqual(own);
 });

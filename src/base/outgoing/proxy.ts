@@ -1,6 +1,6 @@
 /**
- * Which proxy a request takes. Node's own reading of NO_PROXY knows no ranges and no subdomains, and sends loopback to
- * the proxy. These rules follow Docker, lego and restic, so one value is right for all of them.
+ * Chooses the proxy for a request. Node's NO_PROXY handling lacks ranges and subdomains, and proxies loopback
+ * addresses. These rules match Docker, lego and restic, so one value works for all of them.
  */
 import { isLoopback, splitPort } from '../../model/address.ts';
 import { isInRange, isIp } from '../../model/ip.ts';
@@ -11,7 +11,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 /** Without the brackets of an IPv6 address. */
 export const bareHost = ({ hostname }: URL): string => hostname.replace(/^\[|\]$/g, '');
 
-/** What a program such as git, lego or restic needs to take the same way. */
+/** The environment variables that make git, lego or restic use the same proxy. */
 export const proxyVariables = (environment: Environment): Record<string, string> =>
   Object.fromEntries(
     Object.entries(environment).flatMap(([name, value]) =>
@@ -19,7 +19,10 @@ export const proxyVariables = (environment: Environment): Record<string, string>
     ),
   );
 
-/** Undefined: connect directly. Throws a `ProxyError` for a wrong value, so that no request goes around the proxy. */
+/**
+ * Returns undefined for a direct connection. Throws `ProxyError` for an invalid value, so that requests never bypass
+ * the proxy by accident.
+ */
 export function chooseProxy(url: URL, environment: Environment): URL | undefined {
   const read = (name: string) => environment[name.toLowerCase()] || environment[name] || '';
   const name = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY';
@@ -27,13 +30,13 @@ export function chooseProxy(url: URL, environment: Environment): URL | undefined
   if (value === '' || isExempt(url, read('NO_PROXY'))) return undefined;
   const proxy = URL.parse(value.includes('://') ? value : `http://${value}`);
   if (proxy !== null && isUsable(proxy)) return proxy;
-  // The value may hold a password.
+  // Omit the value, which may contain a password.
   throw new ProxyError(
     `${name} in the agent's environment is not valid: use http://HOST:PORT or http://USER:PASSWORD@HOST:PORT`,
   );
 }
 
-/** A path or a lone `%` is the sign of a password that is not encoded. */
+/** A path or a lone `%` indicates an unencoded password. */
 const isUsable = ({ protocol, pathname, search, hash, href }: URL): boolean =>
   /^https?:$/.test(protocol) && pathname + search + hash === '/' && !/%(?![\da-f]{2})/i.test(href);
 

@@ -1,16 +1,18 @@
-/** Whom Skep trusts outside the cluster. Inside, only the cluster's CA counts: see certificates.ts. */
+/**
+ * The CAs that Skep trusts outside the cluster. Internal connections trust only the cluster CA; see certificates.ts.
+ */
 import { isIP } from 'node:net';
 import { type ConnectionOptions, createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
 
 export interface Trust {
   /** From `--ca`. Trusted in addition to the host's CAs. */
   readonly ca?: string | undefined;
-  /** With `ca`, no other CA counts. */
+  /** Trusts only `ca`, if it is set. */
   readonly isOnlyCa?: boolean;
 }
 
 const contextsMax = 16;
-/** To make one stops the thread for a moment, and a server may share that thread. */
+/** Cached because creating a context briefly blocks the event loop, which a server may share. */
 const contexts = new Map<string, SecureContext>();
 
 /**
@@ -29,7 +31,7 @@ export function secureContextFor({ ca = '', isOnlyCa = false }: Trust): SecureCo
   const known = contexts.get(key);
   if (known !== undefined) return known;
   const usual = isAlone ? [] : defaultCas();
-  // As with curl, the CA that signed a certificate is enough, also when it is no root.
+  // As in curl, trusting an intermediate CA is enough.
   const made = createSecureContext({ ca: [...new Set([ca, ...usual])], allowPartialTrustChain: true });
   if (contexts.size >= contextsMax) contexts.clear();
   contexts.set(key, made);

@@ -1,6 +1,6 @@
 /**
- * The whole definition of an LRP as text that an operator edits: how it is written, and what the changed text means. If
- * it cannot be read, the problem gets a line of its own in the text.
+ * Renders an LRP's definition as editable text and parses the edited result. Errors are inserted into the text as
+ * comments.
  */
 import { phrase } from '../../api/validation.ts';
 import {
@@ -12,14 +12,14 @@ import {
   updatedFieldsSchema,
 } from '../../model/desired-lrp.ts';
 
-/** Reads and writes YAML. The shell provides this, because a core imports no package for it. */
+/** Reads and writes YAML. Injected, because core modules do not import a YAML package. */
 export interface Yaml {
   stringify(value: unknown): string;
-  /** Throws an Error that says what is wrong, with the `line` from 1. */
+  /** Throws an `Error` with a 1-based `line` property. */
   parse(text: string): unknown;
 }
 
-/** The omitted fields never change. A missing number of instances stays as it is. */
+/** `guid` and `domain` cannot be edited. If `instances` is omitted, the count is unchanged. */
 const editedSchema = desiredLrpSpecSchema
   .omit({ guid: true, domain: true })
   .extend({ instances: desiredLrpUpdateSchema.shape.instances });
@@ -30,7 +30,7 @@ const lightFields: ReadonlySet<string> = new Set(Object.keys(desiredLrpUpdateSch
 const whatNext = '# Save and exit to review the changes and the plan. Exit without saving to cancel.';
 
 export function editedText(desired: DesiredLrp, yaml: Yaml): string {
-  // With an instance on every cell, Skep counts them.
+  // With `everyCell`, Skep determines the instance count.
   const shown = fields.filter((field) => field !== 'instances' || desired.everyCell !== true);
   const all = { ...desired, everyCell: desired.everyCell === true };
   const known = shown.flatMap((field) => (all[field] === undefined ? [] : [[field, all[field]]]));
@@ -39,11 +39,11 @@ export function editedText(desired: DesiredLrp, yaml: Yaml): string {
 
 /** What the operator wants to change. */
 export interface Edited {
-  /** Only the fields that say what runs, and that differ. */
+  /** The changed fields of the container definition. */
   readonly change: UpdatedFields;
-  /** Only the other fields that differ. */
+  /** The other changed fields, which do not replace instances. */
   readonly light: DesiredLrpUpdate;
-  /** Only when it differs. */
+  /** Set only if changed. */
   readonly everyCell?: boolean;
 }
 
@@ -112,8 +112,8 @@ function changesOf(desired: DesiredLrp, read: Read): Edited {
 }
 
 /**
- * The line that holds the value at this path, as `editedText` writes it. If the text has another form, the nearest line
- * that is known.
+ * Finds the line of the value at this path, assuming the layout of `editedText`. Falls back to the closest ancestor
+ * found.
  */
 function lineOf(text: string, path: readonly PropertyKey[]): number {
   const lines = text.split('\n');
@@ -141,7 +141,7 @@ function itemLine(lines: readonly string[], from: number, index: number): number
 
 const mark = '# PROBLEM: ';
 
-/** The text with each problem above its line. It goes from the last line up, so that the other numbers stay right. */
+/** Inserts each problem above its line, working bottom-up so that line numbers stay valid. */
 export const withProblems = (text: string, problems: readonly EditProblem[]): string =>
   problems
     .toReversed()

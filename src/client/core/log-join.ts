@@ -1,12 +1,12 @@
 /**
- * Continues the stored lines of a container with those of the engine. The engine's log is read from a little before the
- * last stored line. Lines are counted and not compared, because a workload may write the same line twice.
+ * Joins a container's stored log to the engine's live log, which is read from shortly before the last stored line.
+ * Overlapping lines are counted instead of compared, because a workload may repeat a line.
  */
 import type { LogFrame } from '../../api/cells/stream-frames.ts';
 import { disorderMs } from '../../api/logs/log-filter.ts';
 import type { LastStored } from '../../api/logs/log-search.ts';
 
-/** The engine finds the end of a log at once, but reads all of it to find a time. So the end is tried first. */
+/** Try a tail first: the engine finds the end of a log immediately, but scans all of it to find a time. */
 const overlapLines = 200;
 
 export class LogJoin {
@@ -32,7 +32,7 @@ export class LogJoin {
     return true;
   }
 
-  /** Undefined for a line that is stored. */
+  /** Returns undefined for a line that is already stored. */
   take(frame: LogFrame): LogFrame | undefined {
     const isFirst = !this.#hasBegun;
     this.#hasBegun = true;
@@ -47,7 +47,7 @@ export class LogJoin {
     return isFirst ? { ...frame, isAfterGap: true } : frame;
   }
 
-  /** Also a line from before the clock was set back. */
+  /** Whether the line precedes the last stored one, including lines from before the clock was set back. */
   #isEarlier({ at }: LogFrame): boolean {
     const { at: lastAt, highest } = this.#last;
     return at < lastAt || (at > lastAt + disorderMs && at <= highest);

@@ -16,7 +16,7 @@ function merge(...streams: string[]): LogMerge {
 
 const texts = (released: { lines: readonly MergedLine[] }) => released.lines.map((each) => each.text);
 
-test('a line waits until no other stream can bring an older one', () => {
+test('holds a line until no other stream can produce an older one', () => {
   const lines = merge('a', 'b');
   lines.push(line('a', 10), 0);
   lines.push(line('a', 20), 0);
@@ -28,7 +28,7 @@ test('a line waits until no other stream can bring an older one', () => {
   expect(texts(lines.take(2))).toEqual(['a20']);
 });
 
-test('a stream that says nothing holds the others up for a moment only, and says until when', () => {
+test('a quiet stream delays the others only briefly, and take returns the retry time', () => {
   const lines = merge('a', 'b');
   lines.opened('b', 100);
   lines.push(line('a', 10), 100);
@@ -37,7 +37,7 @@ test('a stream that says nothing holds the others up for a moment only, and says
   expect(texts(lines.take(350))).toEqual(['a10']);
 });
 
-test('a stream that does not open is waited for ten seconds, and then told once', () => {
+test('waits ten seconds for a stream to open, then reports it once as stalled', () => {
   const lines = merge('a', 'b');
   lines.push(line('a', 10), 0);
   expect(lines.take(5_000)).toEqual({ lines: [], stalled: [], againAt: 10_000 });
@@ -46,7 +46,7 @@ test('a stream that does not open is waited for ten seconds, and then told once'
   expect(lines.take(10_001).stalled).toEqual([]);
 });
 
-test('what an ended stream still has comes in its place', () => {
+test("emits an ended stream's remaining lines in order", () => {
   const lines = merge('a', 'b');
   lines.push(line('b', 5), 0);
   lines.push(line('a', 10), 0);
@@ -57,14 +57,14 @@ test('what an ended stream still has comes in its place', () => {
   expect(texts(lines.take(0))).toEqual([]);
 });
 
-test('lines of one moment keep the order in which they came', () => {
+test('keeps arrival order for lines with the same timestamp', () => {
   const lines = merge('a');
   lines.push(line('a', 1, 'first'), 0);
   lines.push(line('a', 1, 'second'), 0);
   expect(texts(lines.take(0))).toEqual(['first', 'second']);
 });
 
-test('a stream with a thousand waiting lines is full until they go', () => {
+test('a stream with 1,000 queued lines is full until they are taken', () => {
   const lines = merge('a', 'b');
   for (let at = 0; at < 1_000; at++) lines.push(line('a', at), 0);
   expect(lines.isFull('a')).toBe(true);

@@ -1,13 +1,13 @@
 /**
- * Merges the lines of several logs by time. A line is shown when no other log can still bring an older one: each of
- * them has brought a newer line, was silent for a moment, or takes too long to open.
+ * Merges several logs by timestamp. A line is released once no other log can produce an older one: each has sent a
+ * newer line, gone briefly quiet or taken too long to open.
  */
 
-/** After this much silence a log has no older lines. */
+/** After this much silence, a log is assumed to have no older lines. */
 const quietMs = 250;
-/** A log that does not open within this time is not waited for any longer. */
+/** How long to wait for a log to open. */
 const openStallMs = 10_000;
-/** How many lines of one log may wait. Above this its reader must pause. */
+/** The maximum number of queued lines per log, at which its reader must pause. */
 const maxQueuedLines = 1_000;
 
 export interface MergedLine {
@@ -24,7 +24,7 @@ export interface MergedLine {
 
 interface Stream<Line> {
   readonly queue: Line[];
-  /** Its silence says nothing, so the others wait until it ends. */
+  /** Silence does not mean that this stream has no older lines, so the others wait for it. */
   readonly isAwaited: boolean;
   readonly addedAt: number;
   openedAt: number | undefined;
@@ -36,16 +36,16 @@ interface Stream<Line> {
 
 interface Release<Line> {
   readonly lines: readonly Line[];
-  /** Logs that are not waited for any longer. Each is named once. */
+  /** Logs that took too long to open. Each is reported once. */
   readonly stalled: readonly string[];
-  /** When to ask again, even if no line comes. Undefined: only after a new line. */
+  /** When to call `take` again even if no line arrives. If undefined, wait for a new line. */
   readonly againAt: number | undefined;
 }
 
 export class LogMerge<Line extends MergedLine = MergedLine> {
   readonly #streams = new Map<string, Stream<Line>>();
 
-  /** @param isAwaited for a search, which may find nothing for long */
+  /** @param isAwaited set for a search, which may go a long time without results */
   add(stream: string, now: number, isAwaited = false): void {
     this.#streams.set(stream, {
       queue: [],
@@ -73,7 +73,7 @@ export class LogMerge<Line extends MergedLine = MergedLine> {
     entry.queue.push(line);
   }
 
-  /** No more lines will come. Those that wait are still shown. */
+  /** Marks the stream as ended. Its queued lines are still released. */
   end(stream: string): void {
     const entry = this.#streams.get(stream);
     if (entry === undefined) return;
@@ -135,7 +135,7 @@ export class LogMerge<Line extends MergedLine = MergedLine> {
     return found;
   }
 
-  /** How long another log may still bring a line older than `at`. Undefined: none can. */
+  /** The time until which another log may produce a line older than `at`, or undefined if none can. */
   #blockedUntil(mine: string, at: number, now: number): number | undefined {
     let until: number | undefined;
     for (const [name, stream] of this.#streams) {

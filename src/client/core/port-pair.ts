@@ -1,4 +1,4 @@
-/** The ports of a forward, as kubectl writes them. */
+/** Port forwarding pairs, in kubectl syntax. */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 
 export interface PortPair {
@@ -17,7 +17,7 @@ export function parsePortPair(text: string): PortPair | undefined {
   return remote >= 1 && remote <= 65_535 && local <= 65_535 ? { local, remote } : undefined;
 }
 
-/** The TCP ports of these instances, also those that only their image names. */
+/** The instances' TCP ports, including those that only their image exposes. */
 export function knownPorts(instances: readonly Pick<ActualLrp, 'netInfo'>[]): number[] {
   const all = instances.flatMap(({ netInfo }) => [
     ...(netInfo?.ports ?? []),
@@ -26,5 +26,5 @@ export function knownPorts(instances: readonly Pick<ActualLrp, 'netInfo'>[]): nu
   return [...new Set(all.map(({ containerPort }) => containerPort))];
 }
 
-/** What to forward when the user names no port. Only root may listen on a low one. */
+/** The default port pair. Ports below 1024 get a higher local port, because only root can bind them. */
 export const offeredPair = (port: number): string => (port < 1_024 ? `${port + 8_000}:${port}` : `${port}`);

@@ -10,7 +10,7 @@ function shown(chunks: readonly string[]): string {
     .join('');
 }
 
-test('the prefix may be another key', () => {
+test('supports a custom prefix key', () => {
   const keys = new PrefixKeys(0x1e);
   const typed = new TextEncoder().encode('\u001dd\u001ed');
   expect(keys.take(typed).map(({ kind }) => kind)).toEqual(['input', 'action']);
@@ -25,7 +25,7 @@ test.each([
   ['a\u001d\u001db', 'a\u001db'],
   ['\u001d\u001d\u001dd', '\u001d{detach}'],
   ['é\u001ddü', 'é{detach}ü'],
-])('%j is %j, however it is split', (typed, expected) => {
+])('parses %j as %j, regardless of chunking', (typed, expected) => {
   expect(shown([typed])).toBe(expected);
   expect(shown(Array.from(typed))).toBe(expected);
 });

@@ -1,4 +1,4 @@
-/** The keys that a console keeps for itself: Ctrl-] and one more key. Everything else goes to the program. */
+/** Console escape keys: Ctrl-] followed by one key. All other input goes to the program. */
 
 /** Ctrl-], which shells do not use. */
 const usualPrefix = 0x1d;
@@ -28,7 +28,7 @@ export class PrefixKeys {
     this.#prefix = prefix;
   }
 
-  /** What was typed, in order. */
+  /** Splits typed bytes into input and actions, in order. */
   take(bytes: Uint8Array): PrefixPiece[] {
     const prefix = this.#prefix;
     const pieces: PrefixPiece[] = [];

@@ -18,7 +18,7 @@ function decide(state: MutableState, scope: Scope = fullScope()): Addresses {
   }
 }
 
-/** Decides, writes, and returns all addresses. */
+/** Computes and applies address changes, then returns all addresses. */
 function settle(state: MutableState, scope?: Scope): Record<string, Omit<Service, 'v' | 'guid'>> {
   const written = decide(state, scope).changes.map(addressMutation);
   const revision = state.revision + 1;
@@ -67,7 +67,7 @@ describe('an LRP has an address', () => {
     expect(Object.keys(settle(buildState({ desired: [lrp] })))).toEqual(isReached ? ['web'] : []);
   });
 
-  test('when its image names ports, as soon as an instance says so', () => {
+  test('as soon as an instance reports ports exposed by its image', () => {
     const actual = buildActual({ state: 'RUNNING', cellId: 'a', index: 1 });
     const state = buildState({ desired: [buildDesired({ instances: 2 })], actual: [actual] });
     expect(settle(state)).toEqual({});
@@ -81,7 +81,7 @@ describe('an LRP has an address', () => {
 });
 
 describe('an address', () => {
-  test('stays while the LRP or an instance exists, also without ports', () => {
+  test('is retained while the LRP or an instance exists, even without ports', () => {
     const state = buildState({ desired: [buildDesired({ ports: [80] })], actual: [buildActual()] });
     const first = settle(state);
     change(state, desiredKey(web), encode('desired', buildDesired()));
@@ -94,7 +94,7 @@ describe('an address', () => {
     expect(settle(state, scope)).toEqual({});
   });
 
-  test('is the same when the LRP comes again', () => {
+  test('is reused when the LRP is recreated', () => {
     const other = buildDesired({ guid: 'db', ports: [5432] });
     const state = buildState({ desired: [buildDesired({ ports: [80] }), other] });
     const { web: first } = settle(state);
@@ -104,7 +104,7 @@ describe('an address', () => {
     expect(settle(state)['web']).toEqual(first);
   });
 
-  test('is in the lower half of the range, after the places of Skep itself', () => {
+  test("is in the lower half of the range, above Skep's reserved addresses", () => {
     const settings = { ...defaultBrainSettings, serviceRange: '10.77.0.0/16' };
     const desired = Array.from({ length: 500 }, (_, i) => buildDesired({ guid: `lrp-${i}`, ports: [80] }));
     for (const address of every(settle(buildState({ desired, settings })))) {
@@ -113,8 +113,8 @@ describe('an address', () => {
     }
   });
 
-  test('belongs to one service only, whatever comes and goes', () => {
-    // So many names that about 4,000 of them begin the search at a taken place.
+  test('stays unique as services are added and removed', () => {
+    // Enough names that about 4,000 hash to an address that is already taken.
     const lrpOf = (i: number, count: number) => ({ ...named(count), guid: `lrp-${i}` as ProcessGuid });
     const state = buildState({ desired: Array.from({ length: 3_000 }, (_, i) => lrpOf(i, i % 5)) });
     const before = settle(state);
@@ -127,7 +127,7 @@ describe('an address', () => {
     for (const name of ['lrp-1', 'lrp-2', 'lrp-2999']) expect(after[name]).toEqual(before[name]);
   });
 
-  test('that two services have, because somebody wrote a record by hand, leaves one of them', () => {
+  test('is kept by only one service if a manual edit gave it to two', () => {
     const db = 'db' as ProcessGuid;
     const raw = serviceRecords({ guid: db, address: '198.19.5.5' }, { guid: web, address: '198.19.5.5' });
     const desired = [buildDesired({ ports: [80] }), buildDesired({ guid: 'db', ports: [80] })];
@@ -159,7 +159,7 @@ describe('addresses of instances', () => {
     expect(settle(state)['web']).toEqual(four);
   });
 
-  test('go when instances have no names any more', () => {
+  test('are freed when nameInstances is disabled', () => {
     const state = buildState({ desired: [named(2)] });
     const address = settle(state)['web']?.address;
     change(state, desiredKey(web), encode('desired', named(2, false)));
@@ -167,7 +167,7 @@ describe('addresses of instances', () => {
   });
 });
 
-test('says who gets nothing when all addresses are taken', () => {
+test('reports the LRPs that are left short when addresses run out', () => {
   const full = Array.from({ length: 32 }, (_, i) => ({ ...named(1_000), guid: `lrp-${i}` as ProcessGuid }));
   const state = buildState({ desired: full });
   // 32 LRPs have 1,001 each, and 480 are left.

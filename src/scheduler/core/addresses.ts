@@ -1,6 +1,6 @@
 /**
- * Gives each service its addresses. The search for a free one begins at a place that follows from the name, so an LRP
- * that is removed and created again mostly gets its old address.
+ * Allocates service addresses. The search starts at a hash of the name, so a recreated LRP usually gets its old
+ * address.
  */
 
 import { shareOf } from '../../base/core/share.ts';
@@ -27,7 +27,7 @@ import { type Scope, wholeLrp } from './scope.ts';
 export interface AddressChange {
   readonly guid: ProcessGuid;
   readonly before: Versioned<Service> | undefined;
-  /** Undefined: the LRP is gone, and its addresses are free. */
+  /** Undefined if the LRP is gone and its addresses are freed. */
   readonly after: Service | undefined;
 }
 
@@ -42,8 +42,8 @@ type Looked = Pick<Scope, 'all' | 'lrps'>;
 const lrpsPerStep = 5_000;
 
 /**
- * Decides in short steps.
- * @param scope the LRPs to look at
+ * Computes address changes, yielding periodically.
+ * @param scope the LRPs to check
  */
 export function* addressSteps(state: ClusterState, scope: Looked): Generator<void, Addresses> {
   const changes: AddressChange[] = [];
@@ -66,7 +66,7 @@ export function* addressSteps(state: ClusterState, scope: Looked): Generator<voi
       continue;
     }
     if (lrp.removedAt !== undefined || !isService(state, lrp, before, indexes)) continue;
-    // Two services with one address come from outside, so a full look is soon enough to notice them.
+    // Duplicate addresses only come from external edits, so checking for them in full passes is enough.
     if (!scope.all && before !== undefined && hasAll(lrp, before.value)) continue;
 
     pool ??= new Pool(state.services, serviceRange);
@@ -108,14 +108,14 @@ function isService(
   return false;
 }
 
-/** Whether the image of an instance names ports. */
+/** Whether the instance's image exposes ports. */
 function isExposed({ ordinary, suspect, evacuating }: ActualSlots = {}): boolean {
   const exposes = (record: Versioned<ActualLrp> | undefined): boolean =>
     (record?.value.netInfo?.exposed?.length ?? 0) > 0;
   return exposes(ordinary) || exposes(suspect) || exposes(evacuating);
 }
 
-/** Instances keep their addresses when the LRP is scaled down, and lose them when they have no names any more. */
+/** Instance addresses survive scaling down, and are freed when `nameInstances` is disabled. */
 function hasAll(lrp: DesiredLrp, { instances }: Service): boolean {
   if (lrp.service?.nameInstances !== true) return instances === undefined;
   return (instances?.length ?? 0) >= namedCount(lrp);
@@ -123,7 +123,7 @@ function hasAll(lrp: DesiredLrp, { instances }: Service): boolean {
 
 class Pool {
   readonly #range: string;
-  /** By place in the range. */
+  /** Indexed by offset in the range. */
   readonly #owners: (ProcessGuid | undefined)[] = [];
   #isFull = false;
 
@@ -137,7 +137,7 @@ class Pool {
     }
   }
 
-  /** Undefined: no address is left. With too few, the last instances have none. */
+  /** Returns undefined if no address is left. If there are too few, the last instances get none. */
   complete(lrp: DesiredLrp, before: Service | undefined): Service | undefined {
     const { guid } = lrp;
     const address = this.#keep(guid, before?.address) ?? this.#take(guid, guid);
@@ -174,7 +174,7 @@ class Pool {
   }
 }
 
-/** The LRP may have come back meanwhile, so its addresses are freed only while it is gone. */
+/** The LRP may have been recreated since, so its addresses are only freed if it still does not exist. */
 export function addressMutation({ guid, before, after }: AddressChange): Mutation {
   const key = serviceKey(guid);
   const compare: Comparison[] = [{ key, revision: before?.revision ?? 0 }];

@@ -1,4 +1,4 @@
-/** What is due comes out when it is due, in order, and the same news twice comes out once. */
+/** Tests the agenda's timing, ordering and deduplication. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
@@ -7,7 +7,7 @@ import type { DueKey } from './converge.ts';
 
 const task = (guid: string): DueKey => ({ kind: 'task', guid: guid as TaskGuid });
 
-test('nothing comes out before its time, all of it then', () => {
+test('returns entries only once they are due', () => {
   const agenda = createAgenda();
   expect(agenda.next).toBeUndefined();
   agenda.add({ at: 30, what: task('late') });
@@ -19,7 +19,7 @@ test('nothing comes out before its time, all of it then', () => {
   expect(agenda.next).toBe(30);
 });
 
-test('the same news again adds nothing; a new time for the same thing does', () => {
+test('ignores a duplicate entry, but adds the same key with a new time', () => {
   const agenda = createAgenda();
   for (const at of [10, 10, 20, 20]) agenda.add({ at, what: task('job') });
   expect(agenda.take(10)).toHaveLength(1);
@@ -28,7 +28,7 @@ test('the same news again adds nothing; a new time for the same thing does', () 
   expect(agenda.take(20)).toHaveLength(1);
 });
 
-test('what comes out is in order of its time, whatever the order in which it went in', () => {
+test('returns entries in time order, regardless of insertion order', () => {
   fc.assert(
     fc.property(fc.uniqueArray(fc.integer({ min: 0, max: 1_000 })), (times) => {
       const agenda = createAgenda();

@@ -1,13 +1,10 @@
-/**
- * What is due later, in the order of time. Outdated entries are not removed. Each costs one needless look when its time
- * comes.
- */
+/** A time-ordered queue of scheduled checks. Outdated entries are not removed, and each costs one redundant check. */
 import type { Millis } from '../../model/ids.ts';
 import type { Due, DueKey } from './converge.ts';
 
 export interface Agenda {
   add(due: Due): void;
-  /** Takes out everything that is due. */
+  /** Removes and returns all due entries. */
   take(now: Millis): DueKey[];
   /** When the next entry is due. */
   readonly next: Millis | undefined;
@@ -15,7 +12,7 @@ export interface Agenda {
 
 export function createAgenda(): Agenda {
   const heap: Due[] = [];
-  /** The latest time for each thing, so that the same news adds no second entry. */
+  /** The last time added for each key, to skip duplicates. */
   const known = new Map<string, Millis>();
   const atOf = (place: number): Millis => heap[place]?.at ?? Infinity;
 

@@ -1,4 +1,4 @@
-/** What the brain asks of itself; that it must be switched on is in brain-rebalance.test.ts. */
+/** Tests planning an automatic rebalance. brain-rebalance.test.ts covers enabling it. */
 import { expect, test } from 'vitest';
 import { buildActual, buildDesired, buildState, builtAt } from '../../../test/kit/builders.ts';
 import { allAtOnce } from '../../base/core/steps.ts';
@@ -16,7 +16,7 @@ const lump = {
   cells: ['c1', 'c2'],
 };
 
-test('some moves at a time', () => {
+test('requests a limited number of moves at a time', () => {
   const wanted = allAtOnce(autoRebalanceSteps(buildState({ ...lump }), builtAt));
   expect(wanted).toMatchObject({ by: 'the brain', at: builtAt, asked: defaults.autoRebalanceMoves });
   expect(wanted?.moves[0]).toMatchObject({
@@ -31,6 +31,6 @@ test.each([
   ['the cells are even', buildState({ ...lump, actual: [] })],
   ['one is under way', buildState({ ...lump, raw: { [rebalanceKey]: underWay } })],
   ['the last one cannot be read', buildState({ ...lump, raw: { [rebalanceKey]: '{' } })],
-])('not when %s', (_, state) => {
+])('does not rebalance when %s', (_, state) => {
   expect(allAtOnce(autoRebalanceSteps(state, builtAt))).toBeUndefined();
 });

@@ -1,4 +1,4 @@
-/** The rebalance that the brain starts by itself, if an operator switched that on. */
+/** Automatic rebalancing, if an operator has enabled it. */
 import { defaults } from '../../model/defaults.ts';
 import type { Millis } from '../../model/ids.ts';
 import { type Rebalance, requestRebalance } from '../../model/rebalance.ts';
@@ -7,8 +7,8 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { rebalanceSteps } from './rebalance.ts';
 
 /**
- * In short steps. Undefined when a rebalance is in progress already, when its record cannot be read, or when no move would
- * help.
+ * Plans a rebalance, yielding periodically. Returns undefined if one is in progress, its record is unreadable, or no
+ * move would help.
  */
 export function* autoRebalanceSteps(
   state: ClusterState,

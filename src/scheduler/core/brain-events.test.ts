@@ -1,4 +1,4 @@
-/** How the event log's lines read, and that many happenings of one kind make one line. */
+/** Tests the wording of the brain's events, and how similar ones are merged. */
 import { expect, test } from 'vitest';
 import {
   buildActual,
@@ -21,7 +21,7 @@ const record = (index: number) => ({
   value: buildActual({ index, state: 'RUNNING', cellId: 'a' }),
 });
 
-test('one retired instance is the subject itself', () => {
+test("a single retired instance is the event's subject", () => {
   const decision: Decision = { kind: 'retire', record: record(2), because: { code: 'scaled', count: 2 } };
   expect(decisionEvents([decision], builtAt)).toEqual([
     {
@@ -36,13 +36,13 @@ test('one retired instance is the subject itself', () => {
   ]);
 });
 
-test('an instance of a lost cell is given up, in the words of an operator', () => {
+test('reports an instance on a lost cell as abandoned', () => {
   const because = { code: 'cell-lost', cellId: 'a' as CellId } as const;
   const [event] = decisionEvents([{ kind: 'delete', record: record(0), because }], builtAt);
   expect(event?.message).toBe('abandoned: host a is lost');
 });
 
-test('a thousand retired instances are one line, their indexes as ranges', () => {
+test('merges a thousand retired instances into one event with index ranges', () => {
   const indexes = Array.from({ length: 1_000 }, (_, i) => i).filter((index) => index !== 7);
   const decisions = indexes.map(
     (index): Decision => ({ kind: 'retire', record: record(index), because: { code: 'scaled', count: 0 } }),
@@ -52,7 +52,7 @@ test('a thousand retired instances are one line, their indexes as ranges', () =>
   ]);
 });
 
-test('ranges beyond eight are counted', () => {
+test('lists eight ranges and counts the rest', () => {
   const decisions = Array.from(
     { length: 10 },
     (_, i): Decision => ({ kind: 'retire', record: record(2 * i), because: { code: 'removed' } }),
@@ -63,7 +63,7 @@ test('ranges beyond eight are counted', () => {
   );
 });
 
-test('a created index makes no line: the desire is in the journal already', () => {
+test('logs no event for a created index', () => {
   const decision: Decision = {
     kind: 'create',
     guid: buildActual().guid,
@@ -75,7 +75,7 @@ test('a created index makes no line: the desire is in the journal already', () =
   expect(decisionEvents([decision], builtAt)).toEqual([]);
 });
 
-test('one placement names its cell, many are counted per cell; tasks tell of themselves', () => {
+test('names the cell for one placement, counts per cell for several, and skips tasks', () => {
   const on = (guid: string, index: number, cellId: string): Placement => ({
     work: buildLrpWork(guid, index, 1),
     cellId: cellId as CellId,
@@ -94,7 +94,7 @@ test('one placement names its cell, many are counted per cell; tasks tell of the
   expect(placedEvents(placements, builtAt, new Set(), 0)).toEqual({ events: [], more: 3 });
 });
 
-test('refusals with one message are one line', () => {
+test('merges placement failures with the same message', () => {
   const refusal = { message: 'insufficient resources: memory', cells: 1, counts: { memory: 1 } };
   const unplaced = [0, 1].map((index) => ({ work: buildLrpWork('web', index, 1), refusal }));
   expect(unplacedEvents(unplaced, builtAt).map(({ message }) => message)).toEqual([
@@ -102,7 +102,7 @@ test('refusals with one message are one line', () => {
   ]);
 });
 
-test('a cell is told of when it joins, when its agent or engine changes, and when it is lost', () => {
+test('logs when a cell joins, its agent or engine changes, or it is lost', () => {
   const known = knownFromEvents(buildState({}));
   const types = (cells: Parameters<typeof buildState>[0]['cells']) =>
     cellEvents(known, buildState({ cells: cells ?? [] }), builtAt).map(({ type, message }) => [
@@ -123,7 +123,7 @@ test('a cell is told of when it joins, when its agent or engine changes, and whe
   expect(types([])).toEqual([['cell.lost', 'it stopped responding; it was running 0 instances and 0 tasks']]);
 });
 
-test('a new leader tells of cells that came or went while nobody led', () => {
+test('a new leader logs cells that joined or were lost while there was no leader', () => {
   const line = (type: string, subject: string) =>
     JSON.stringify({ v: 1, type, at: builtAt - 1, subject, message: 'x' });
   const raw = {
@@ -140,7 +140,7 @@ test('a new leader tells of cells that came or went while nobody led', () => {
   expect(told.toSorted()).toEqual(['cell.joined back', 'cell.joined new', 'cell.lost gone']);
 });
 
-test('an update has a line when it waits, fails, returns and ends, and none for each instance', () => {
+test('logs when an update waits, fails, rolls back or ends, but not for each instance', () => {
   const usual: RolloutChange = { from: 2, to: 3, steadyMs: 1, watchMs: 1, stopFirst: false };
   const update = (change: Partial<RolloutChange> = {}, more: Partial<Rollout> = {}): Rollout => ({
     v: 1,

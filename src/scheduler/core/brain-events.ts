@@ -1,4 +1,4 @@
-/** Events about what the brain did. Instances of one LRP with the same reason share one line. */
+/** Events for the brain's actions. Instances of one LRP with the same reason share one event. */
 
 import { someOf } from '../../base/core/text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -12,7 +12,7 @@ import type { Rollout } from '../../model/rollout.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
 import type { CellDecision, Decision, DecisionOf, TaskDecision } from './decision.ts';
 
-/** What happened to one instance or task, before equal lines are joined. */
+/** What happened to one instance or task, before similar entries are merged. */
 interface Line {
   readonly type: EventType;
   readonly guid: string;
@@ -24,12 +24,12 @@ interface Line {
   readonly facts?: EventFacts;
 }
 
-/** How many ranges or cells a message names. It counts the rest. */
+/** Maximum ranges or cells listed in a message. The rest are only counted. */
 const listedMax = 8;
 /** How many indexes the cause of an event lists. */
 const indexesMax = 100;
 
-/** Lines for decisions that were written. */
+/** Returns the events for committed decisions. */
 export function decisionEvents(decisions: readonly Decision[], now: Millis): ClusterEvent[] {
   return together(decisions.flatMap(decisionLine), now);
 }
@@ -98,7 +98,7 @@ function linesOf(decision: Decision): Line[] {
       return [taskLine('task.completed', decision, `failed: ${because}`)];
     case 'unassignTask':
       return [taskLine('task.rejected', decision, `rescheduling: ${because}`)];
-    // The event log already has the line that explains these: a new LRP, a crash, a removal or a completion.
+    // These are already explained by another event: a new LRP, a crash, a removal or a completion.
     case 'create':
     case 'prepare':
     case 'turnAway':
@@ -112,7 +112,7 @@ function linesOf(decision: Decision): Line[] {
   }
 }
 
-/** The API tells its beginning, and what operators do to it. */
+/** The API logs the start of a rollout and any operator actions on it. */
 function rolloutLine({ rollout: { value }, next }: DecisionOf<'stepRollout'>): Line[] {
   const text = value.ended === undefined ? rolloutNews(value, next) : undefined;
   if (text === undefined) return [];
@@ -123,7 +123,7 @@ function rolloutLine({ rollout: { value }, next }: DecisionOf<'stepRollout'>): L
   return [{ type: 'lrp.changed', guid: value.guid, index: undefined, text, cellId: undefined, facts }];
 }
 
-/** Undefined: it only continues. */
+/** Returns undefined for ordinary progress. */
 function rolloutNews(before: Rollout, next: Rollout | undefined): string | undefined {
   const { kind, by, change } = before;
   if (next === undefined || next.ended !== undefined) return rolloutEnd(before, next);
@@ -156,7 +156,7 @@ function rolloutEnd({ kind, by, change }: Rollout, next: Rollout | undefined): s
     : `${what} stopped: ${problem.text}; ${count}, the rest are unchanged`;
 }
 
-/** Which cells came and went for an LRP with one instance on every cell. */
+/** Describes the cells added to and removed from an `everyCell` LRP. */
 function cellsLine({ desired, cells, because }: DecisionOf<'assignCells'>): Line {
   const { guid, cells: before = [] } = desired.value;
   const beyond = (some: readonly (string | null)[], others: readonly (string | null)[]): string[] => {
@@ -187,11 +187,11 @@ interface PlacedGroup {
 }
 
 /**
- * Lines for placements that were written, one for each LRP. Tasks get a line when they start.
+ * Returns one event per LRP for committed placements. Tasks are logged when they start.
  *
- * @param unheard cells that the leader does not hear, so that they are used last
+ * @param unheard cells that are not responding to the leader, and so are used last
  *
- * @param max how many LRPs get a line. For the others only the number is returned
+ * @param max how many LRPs get an event. The rest are only counted
  */
 export function placedEvents(
   placements: readonly Placement[],
@@ -238,7 +238,7 @@ function placedEvent(
 const countOf = ({ length }: readonly number[]): Pick<ClusterEvent, 'count'> =>
   length > 1 ? { count: length } : {};
 
-/** Which cells the leader does not hear, and whether it had to use them. */
+/** Describes the unresponsive cells, and whether any had to be used. */
 function unheardText(cells: ReadonlyMap<string, number>, unheard: ReadonlySet<CellId>): string {
   if (unheard.size === 0) return '';
   const all = [...unheard].sort();
@@ -247,7 +247,7 @@ function unheardText(cells: ReadonlyMap<string, number>, unheard: ReadonlySet<Ce
   return `; ${clipped(taken)} did not respond to the leader, but no other host was available`;
 }
 
-/** Lines for new refusals, one for each LRP and message. */
+/** Returns one event per LRP and message for new placement failures. */
 export function unplacedEvents(unplaced: readonly Unplaced[], now: Millis): ClusterEvent[] {
   const lines = unplaced.flatMap(({ work, refusal }): Line[] => {
     if (work.kind !== 'lrp') return [];
@@ -256,7 +256,7 @@ export function unplacedEvents(unplaced: readonly Unplaced[], now: Millis): Clus
         ? ''
         : `; the closest match is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
 
-    // Only an operator can end the wait for a home, so the line says how.
+    // Only an operator can end the wait for a volume's host, so the event explains how.
     const ways = refusal.cause?.code === 'volume-home' && nearest === '' ? `; ${refusal.change}` : '';
     const text = `cannot be scheduled: ${refusal.message}${nearest}${ways}`;
     const { guid, index } = work;
@@ -265,7 +265,7 @@ export function unplacedEvents(unplaced: readonly Unplaced[], now: Millis): Clus
   return together(lines, now);
 }
 
-/** Lines for tasks that used up a try. */
+/** Returns events for tasks that used up an attempt. */
 export function rejectedEvents(unplaced: readonly Unplaced[], now: Millis): ClusterEvent[] {
   const lines = unplaced.flatMap(({ work, refusal }): Line[] => {
     if (work.kind !== 'task') return [];
@@ -276,7 +276,7 @@ export function rejectedEvents(unplaced: readonly Unplaced[], now: Millis): Clus
   return together(lines, now);
 }
 
-/** Joins lines that say the same about one LRP. */
+/** Merges identical entries for the same LRP into one event. */
 function together(lines: readonly Line[], now: Millis): ClusterEvent[] {
   const groups = new Map<string, Line[]>();
   for (const line of lines) {

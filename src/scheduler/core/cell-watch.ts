@@ -1,6 +1,6 @@
 /**
- * Which cells are lost, and events about cells that came, went or changed. A new leader learns from the event log
- * which cells were reported, so no line is repeated or missing.
+ * Detects lost cells, and generates events for cells that join, leave or change. A new leader reads the event log to
+ * see what was reported, so no event is duplicated or missed.
  */
 import { plural } from '../../base/core/text.ts';
 import type { CellPresence } from '../../model/cell.ts';
@@ -10,7 +10,7 @@ import { presenceKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { event } from './brain-events.ts';
 
-/** Whether the presence of the cell has ended. A cell whose presence cannot be read is not lost, and is left alone. */
+/** Whether the cell's presence has expired. A cell with an unreadable presence is not considered lost. */
 export function isLost(state: ClusterState, cellId: CellId | undefined): boolean {
   if (cellId === undefined) return true;
   return !state.cells.has(cellId) && !state.corrupt.has(presenceKey(cellId));
@@ -22,7 +22,7 @@ export function missingCells(state: ClusterState): CellId[] {
   return [...holding].filter((cellId) => isLost(state, cellId));
 }
 
-/** The cells that the event log reported as joined, with their presence then. Undefined: that is not known. */
+/** The cells reported as joined in the event log, each with its last seen presence if known. */
 export type KnownCells = Map<CellId, CellPresence | undefined>;
 
 export function knownFromEvents(state: ClusterState): KnownCells {
@@ -41,7 +41,7 @@ export function knownFromEvents(state: ClusterState): KnownCells {
   return known;
 }
 
-/** Lines for what changed since `known`, which is then updated. */
+/** Returns events for the changes since `known`, and updates `known`. */
 export function cellEvents(known: KnownCells, state: ClusterState, now: Millis): ClusterEvent[] {
   const events: ClusterEvent[] = [];
   for (const cellId of known.keys()) {

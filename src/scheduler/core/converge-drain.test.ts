@@ -1,4 +1,4 @@
-/** What a drain decides, row by row, and what happens when cells are lost too. */
+/** Table-driven tests of drain decisions, including when cells are also lost. */
 import { describe, expect, test } from 'vitest';
 import {
   buildActual,
@@ -16,7 +16,7 @@ import { fullScope } from './scope.ts';
 
 const soon = builtAt + 1_000;
 const deadlineAt = builtAt + 60_000;
-/** Cell a is drained; b and c are there; `lost` is not. */
+/** Cell a is drained, b and c are online, and `lost` is offline. */
 const drained = { cells: ['a', 'b', 'c'], specs: [buildDrained('a')] };
 const withDeadline = { ...drained, specs: [buildDrained('a', { deadlineAt })] };
 
@@ -70,7 +70,7 @@ describe('an ordinary instance on a drained cell', () => {
   ])('%s', (_name, actual, expected) => {
     expect(run({ ...drained, actual: [actual] }).words).toEqual(expected);
   });
-  test('of an LRP with a smaller count is stopped, not moved', () => {
+  test('is stopped instead of moved if its LRP was scaled down', () => {
     expect(
       run({ ...drained, desired: [buildDesired({ instances: 0 })], actual: [running('a')] }).words,
     ).toEqual(['retire ordinary']);
@@ -88,7 +88,7 @@ describe('an evacuating instance', () => {
   ])('stays %s', (_name, others, expected) => {
     expect(run({ ...drained, actual: [evacuating('a'), ...others] }).words).toEqual(expected);
   });
-  test('[diego 249] is told to stop once its replacement is ready, and not twice', () => {
+  test('[diego 249] is retired once, after its replacement is ready', () => {
     const turnsAway = run({ ...drained, actual: [evacuating('a'), running('b')] }).words;
     expect(turnsAway).toEqual(['turnAway evacuating']);
     const turnedAway = evacuating('a', { routable: false, turnedAwayAt: builtAt - 60_000 });
@@ -96,14 +96,14 @@ describe('an evacuating instance', () => {
     const told = evacuating('a', { retire });
     expect(run({ ...drained, actual: [told, running('b')] }).words).toEqual([]);
   });
-  test('[diego 251] goes when its cell is lost, and only while it is', () => {
+  test('[diego 251] is deleted when its cell is lost, provided that it is still lost', () => {
     const told = evacuating('lost', { retire });
     expect(run({ ...drained, actual: [told, running('b')] }).words).toEqual(['delete evacuating']);
     const { words, decisions } = run({ ...drained, actual: [evacuating('lost'), running('b')] });
     expect(words).toEqual(['delete evacuating']);
     expect(decisions[0]?.lostCell).toBe('lost');
   });
-  test('[diego 240] is told to stop at the deadline, replaced or not', () => {
+  test('[diego 240] is retired at the deadline, even without a replacement', () => {
     const records = { ...withDeadline, actual: [evacuating('a'), claimed('b')] };
     const early = run(records, deadlineAt - 1);
     expect([early.words, early.due]).toEqual([[], [deadlineAt]]);
@@ -115,7 +115,7 @@ describe('an evacuating instance', () => {
       isUnreplaced: true,
     });
   });
-  test('is told to stop at once by force', () => {
+  test('is retired immediately by a forced drain', () => {
     const forced = { ...drained, specs: [buildDrained('a', { force: true })] };
     expect(run({ ...forced, actual: [evacuating('a'), buildActual()] }).words).toEqual([
       'retire evacuating',
@@ -128,21 +128,21 @@ describe('an evacuating instance', () => {
     ['starts', claimed('b')],
     ['is not ready', running('b', { routable: false })],
     ['is on a lost cell', running('lost')],
-  ])('counts again when the drain is taken back while its replacement %s', (_name, other) => {
+  ])('is reinstated if the drain is cancelled while its replacement %s', (_name, other) => {
     expect(run({ cells: ['a', 'b'], actual: [evacuating('a'), other] }).words).toEqual([
       'recover evacuating',
     ]);
   });
-  test('stops when the drain is taken back after its replacement is ready', () => {
+  test('still stops if the drain is cancelled after its replacement is ready', () => {
     expect(run({ cells: ['a', 'b'], actual: [evacuating('a'), running('b')] }).words).toEqual([
       'turnAway evacuating',
     ]);
   });
-  test('stays when what the operator wants of the cell cannot be read', () => {
+  test("stays if the cell's spec is unreadable", () => {
     const raw = { '/skep/v1/cell/a/spec': '{broken' };
     expect(run({ cells: ['a', 'b'], actual: [evacuating('a'), claimed('b')], raw }).words).toEqual([]);
   });
-  test('stops when its index or its LRP is gone, living cell or lost', () => {
+  test('is removed if its index or LRP is gone, whether its cell is online or lost', () => {
     const none = { desired: [buildDesired({ instances: 0 })] };
     expect(run({ ...drained, ...none, actual: [evacuating('a'), claimed('b')] }).words).toEqual([
       'retire ordinary',
@@ -185,10 +185,10 @@ describe('drained cells and lost ones', () => {
 
 describe('a task on a drained cell', () => {
   const task = (change: object) => ({ desired: [], tasks: [buildTask({ cellId: 'a', ...change })] });
-  test('that it has not started goes elsewhere', () => {
+  test('is rescheduled if it has not started', () => {
     expect(run({ ...drained, ...task({}) }).words).toEqual(['unassignTask']);
   });
-  test('that runs is waited for, until the deadline fails it', () => {
+  test('keeps running until the deadline, then fails', () => {
     expect(run({ ...drained, ...task({ state: 'RUNNING' }) }).words).toEqual([]);
     const records = { ...withDeadline, ...task({ state: 'RUNNING' }) };
     expect(run(records, deadlineAt - 1).due).toEqual([deadlineAt]);
@@ -198,7 +198,7 @@ describe('a task on a drained cell', () => {
 });
 
 describe('the drain itself', () => {
-  test('is done when no instance and no task is left, and told of once', () => {
+  test('completes once, when no instances or tasks remain', () => {
     expect(run(drained).done).toBe(true);
     const told = { ...drained, specs: [buildDrained('a', { doneAt: soon })] };
     expect(run(told).done).toBe(false);
@@ -226,7 +226,7 @@ describe('an instance that its cell does not stop', () => {
     ]);
     expect(run(stuck({ overdueAt: late }), late + 1).words).toEqual([]);
   });
-  test('is reported also when nobody wants it, and when it evacuates', () => {
+  test('is also reported if it is scaled down or evacuating', () => {
     expect(run({ ...stuck(), desired: [buildDesired({ instances: 0 })] }, late).words).toEqual([
       'remind ordinary',
     ]);

@@ -1,4 +1,4 @@
-/** The converger's tables for LRPs, row by row. */
+/** Table-driven tests of the converger's LRP decisions. */
 import { describe, expect, test } from 'vitest';
 import {
   buildActual,
@@ -24,7 +24,7 @@ function run(records: ClusterRecords, at = now): ConvergeResult {
   return converge({ state: buildState(records), scope: fullScope(), now: at });
 }
 
-/** `create 2`, `retire 0`, … in words: what the decisions are and which index they are about. */
+/** Formats each decision with its index, such as `create 2` or `retire 0`. */
 function words({ decisions }: ConvergeResult): string[] {
   return decisions.map(word);
 }
@@ -52,38 +52,41 @@ describe('indexes', () => {
   test.each([
     ['fresh', ['default']],
     ['expired', []],
-  ])('[diego 267] a missing index is created, its domain %s', (_word, domains) => {
+  ])('[diego 267] creates missing indexes when the domain is %s', (_word, domains) => {
     const result = run({ desired: [web(3)], actual: [running(1, 'a')], cells: ['a'], domains });
     expect(words(result)).toEqual(['create 0', 'create 2']);
   });
-  test('[diego 110] of an LRP with no instances nothing is created', () => {
+  test('[diego 110] creates nothing for an LRP with zero instances', () => {
     expect(words(run({ desired: [web(0)] }))).toEqual([]);
   });
-  test('[diego 281] a record that was lost is created anew', () => {
+  test('[diego 281] recreates a missing record', () => {
     expect(words(run({ desired: [web(1)], cells: ['a'] }))).toEqual(['create 0']);
   });
-  test('[diego 117] extra indexes are told to stop, also when the request was made long ago', () => {
+  test('[diego 117] retires surplus indexes', () => {
     const actual = [0, 1, 2].map((index) => running(index, 'a'));
     expect(words(run({ desired: [web(1)], actual, cells: ['a'] }))).toEqual(['retire 1', 'retire 2']);
   });
-  test('[diego 268] extra indexes are retired, domain fresh or not: the smaller number is an explicit request', () => {
+  test('[diego 268] retires surplus indexes even if the domain is not fresh', () => {
     const records = { desired: [web(0)], actual: [running(0, 'a')], cells: ['a'], domains: [] };
     expect(words(run(records))).toEqual(['retire 0']);
   });
-  test.each(['UNCLAIMED', 'CRASHED'] as const)('[diego 106] an extra %s index goes at once', (state) => {
-    const result = run({ desired: [web(0)], actual: [buildActual({ state, crashCount: 3 })] });
-    expect(words(result)).toEqual(['delete 0']);
-  });
-  test('[diego 107] an extra index goes at once when its cell is gone', () => {
+  test.each(['UNCLAIMED', 'CRASHED'] as const)(
+    '[diego 106] deletes a surplus %s index immediately',
+    (state) => {
+      const result = run({ desired: [web(0)], actual: [buildActual({ state, crashCount: 3 })] });
+      expect(words(result)).toEqual(['delete 0']);
+    },
+  );
+  test('[diego 107] deletes a surplus index immediately if its cell is lost', () => {
     const result = run({ desired: [web(0)], actual: [running(0, 'lost')], cells: ['a'] });
     expect(words(result)).toEqual(['delete 0']);
   });
-  test('an extra index that is told to stop already is not told again', () => {
+  test('does not retire a surplus index twice', () => {
     const retire = { reason: 'scaled', since: builtAt };
     const actual = [buildActual({ state: 'RUNNING', cellId: 'a', retire })];
     expect(words(run({ desired: [web(0)], actual, cells: ['a'] }))).toEqual([]);
   });
-  test.each(['a', 'lost'])('the suspect of an extra index goes, its cell being %s', (cellId) => {
+  test.each(['a', 'lost'])("deletes a surplus index's suspect on cell %s", (cellId) => {
     expect(words(run({ desired: [web(0)], actual: [suspect(0, cellId)], cells: ['a'] }))).toEqual([
       'delete suspect 0',
     ]);
@@ -92,21 +95,21 @@ describe('indexes', () => {
 
 describe('removal', () => {
   const removed = buildDesired({ instances: 2, removedAt: builtAt });
-  test('[diego 99] all instances of a removed LRP are told to stop', () => {
+  test('[diego 99] retires all instances of a removed LRP', () => {
     const result = run({ desired: [removed], actual: [running(0, 'a'), claimed(1, 'a')], cells: ['a'] });
     expect(words(result)).toEqual(['retire 0', 'retire 1']);
   });
-  test('[diego 123] a crashed instance of a removed LRP goes', () => {
+  test('[diego 123] deletes a crashed instance of a removed LRP', () => {
     const actual = [buildActual({ state: 'CRASHED', crashCount: 3 })];
     expect(words(run({ desired: [removed], actual }))).toEqual(['delete 0']);
   });
-  test('[diego 96] the record of a removed LRP goes once nothing of it is left, and not before', () => {
+  test("[diego 96] deletes a removed LRP's record only after its last instance is gone", () => {
     expect(words(run({ desired: [removed] }))).toEqual(['forget']);
     const retire = { reason: 'removed', since: builtAt };
     const last = buildActual({ state: 'RUNNING', cellId: 'a', retire });
     expect(words(run({ desired: [removed], actual: [last], cells: ['a'] }))).toEqual([]);
   });
-  test('nor while a cell that is there stops what a restored state did not know', () => {
+  test("keeps a removed LRP's record while an online cell stops its strays", () => {
     const restored = {
       v: 1,
       from: 'backup',
@@ -127,15 +130,15 @@ describe('removal', () => {
   });
 });
 
-describe('instances that nobody desires', () => {
+describe('instances without a desired LRP', () => {
   const records = { actual: [running(0, 'a'), buildActual({ index: 1 }), suspect(2, 'lost')], cells: ['a'] };
-  test('[diego 269] go when their domain is fresh', () => {
+  test('[diego 269] are removed if their domain is fresh', () => {
     expect(words(run(records))).toEqual(['retire 0', 'delete 1', 'delete suspect 2']);
   });
-  test('[diego 269] stay when it is not', () => {
+  test('[diego 269] are kept if their domain is not fresh', () => {
     expect(words(run({ ...records, domains: ['other'] }))).toEqual([]);
   });
-  test('stay when the desired record is there and cannot be read, whatever else changes', () => {
+  test('are kept if the desired record exists but is unreadable', () => {
     const raw = { [desiredKey(web(1).guid)]: '{broken' };
     const result = run({ ...records, cells: [], raw });
     expect([words(result), waiting(result)]).toEqual([[], []]);
@@ -143,11 +146,11 @@ describe('instances that nobody desires', () => {
 });
 
 describe('records that cannot be read', () => {
-  test('an index with one is left alone, the others are not', () => {
+  test('skips only the indexes with an unreadable record', () => {
     const raw = { '/skep/v1/actual/web/0': '{}', '/skep/v1/actual/web/1/suspect': 'x' };
     expect(words(run({ desired: [web(3)], raw }))).toEqual(['create 2']);
   });
-  test('a cell with one is not lost', () => {
+  test('does not treat a cell with an unreadable presence as lost', () => {
     const raw = { '/skep/v1/cell/a/presence': '{}' };
     expect(words(run({ desired: [web(1)], actual: [running(0, 'a')], raw }))).toEqual([]);
   });
@@ -158,20 +161,20 @@ describe('a lost cell', () => {
     const actual = [buildActual({ state, cellId: 'lost' })];
     expect(words(run({ desired: [web(1)], actual, cells: ['a'] }))).toEqual(['replace 0']);
   });
-  test('[diego 273] is found domain fresh or not; with no cell at all everything claimed is lost', () => {
+  test('[diego 273] is detected even if the domain is not fresh and no cell is online', () => {
     const actual = [running(0, 'a'), claimed(1, 'b'), buildActual({ index: 2 })];
     const result = run({ desired: [web(3)], actual, domains: [] });
     expect([words(result), waiting(result)]).toEqual([['replace 0', 'replace 1'], ['web/2']]);
   });
-  test('[diego 261] the replacement that loses its cell too is placed anew, the suspect stays', () => {
+  test('[diego 261] a claimed replacement whose cell is also lost is rescheduled, and the suspect stays', () => {
     const actual = [suspect(0, 'lost'), claimed(0, 'lost-too')];
     expect(words(run({ desired: [web(1)], actual, cells: ['a'] }))).toEqual(['unclaim 0']);
   });
-  test('[diego 261] a running replacement that loses its cell too is placed anew', () => {
+  test('[diego 261] a running replacement whose cell is also lost is rescheduled', () => {
     const actual = [suspect(0, 'lost'), running(0, 'lost-too')];
     expect(words(run({ desired: [web(1)], actual, cells: ['a'] }))).toEqual(['unclaim 0']);
   });
-  test('an instance that was told to stop is not replaced but gone', () => {
+  test('a retired instance on it is deleted instead of replaced', () => {
     const retire = { reason: 'stopped on request', since: builtAt };
     const actual = [buildActual({ state: 'RUNNING', cellId: 'lost', retire })];
     const result = run({ desired: [web(1)], actual, cells: ['a'] });
@@ -182,7 +185,7 @@ describe('a lost cell', () => {
       lostCell: 'lost',
     });
   });
-  test('[diego 278] what is decided for its sake holds only while it is lost', () => {
+  test('[diego 278] its decisions are conditional on it still being lost', () => {
     const [decision] = run({ desired: [web(1)], actual: [running(0, 'lost')] }).decisions;
     expect(decision?.lostCell).toBe('lost');
   });
@@ -190,11 +193,11 @@ describe('a lost cell', () => {
 
 describe('a suspect', () => {
   const one = [web(1)];
-  test('[diego 260] goes once its replacement runs', () => {
+  test('[diego 260] is deleted once its replacement is running', () => {
     const actual = [suspect(0, 'lost'), running(0, 'a')];
     expect(words(run({ desired: one, actual, cells: ['a'] }))).toEqual(['delete suspect 0']);
   });
-  test('[diego 275] goes also when its cell is back by then', () => {
+  test('[diego 275] is deleted once replaced, even if its cell has reconnected', () => {
     const actual = [suspect(0, 'b'), running(0, 'a')];
     expect(words(run({ desired: one, actual, cells: ['a', 'b'] }))).toEqual(['delete suspect 0']);
   });
@@ -203,16 +206,16 @@ describe('a suspect', () => {
     ['CLAIMED', claimed(0, 'a')],
     ['CRASHED', buildActual({ state: 'CRASHED', crashCount: 3 })],
     ['CLAIMED on a lost cell', claimed(0, 'lost-too')],
-  ])('[diego 259] counts again when its cell is back while the replacement is %s', (_word, replacement) => {
+  ])('[diego 259] is reinstated if its cell reconnects while the replacement is %s', (_word, replacement) => {
     const result = run({ desired: one, actual: [suspect(0, 'b'), replacement], cells: ['a', 'b'] });
     expect([words(result), waiting(result)]).toEqual([['recover 0'], []]);
   });
-  test('counts again when its cell is back and there is no replacement', () => {
+  test('is reinstated if its cell reconnects and there is no replacement', () => {
     expect(words(run({ desired: one, actual: [suspect(0, 'b', 'CLAIMED')], cells: ['b'] }))).toEqual([
       'recover 0',
     ]);
   });
-  test('[diego 262] stays while its replacement waits for a place', () => {
+  test('[diego 262] stays while its replacement is unplaced', () => {
     const result = run({ desired: one, actual: [suspect(0, 'lost'), buildActual()], cells: ['a'] });
     expect([words(result), waiting(result)]).toEqual([[], ['web/0']]);
   });
@@ -240,7 +243,7 @@ describe('crashes', () => {
     expect(early.due).toEqual([{ at: builtAt + waitMs, what: { kind: 'index', guid: 'web', index: 0 } }]);
     expect(words(run(records, builtAt + waitMs))).toEqual(['restart 0']);
   });
-  test('a crash that lies ahead, because the clock was set back, does not wait until then', () => {
+  test('restarts immediately if the crash time is far in the future after a clock reset', () => {
     const records = { desired: [web(1)], actual: [crashed(3)], domains: [] };
     expect(words(run(records, builtAt - 30_000))).toEqual([]);
     expect(words(run(records, builtAt - 7_200_000))).toEqual(['restart 0']);
@@ -252,36 +255,36 @@ describe('crashes', () => {
 });
 
 describe('claims', () => {
-  test('[diego 270] an UNCLAIMED instance wants a place, domain fresh or not', () => {
+  test('[diego 270] queues an UNCLAIMED instance even if its domain is not fresh', () => {
     const result = run({ desired: [web(1)], actual: [buildActual()], domains: [] });
     expect([words(result), waiting(result)]).toEqual([[], ['web/0']]);
   });
   const late = builtAt + defaults.claimDeadlineMs + 1;
-  test('[A.8 10] [diego 216] a claim that comes to nothing is given up, with the reason', () => {
+  test('[A.8 10] [diego 216] releases a claim that does not start in time, with a reason', () => {
     const records = { desired: [web(1)], actual: [claimed(0, 'a')], cells: ['a'] };
     expect(words(run(records, late - 1))).toEqual([]);
     const result = run(records, late);
     expect(words(result)).toEqual(['unclaim 0']);
     expect(result.decisions[0]?.because).toEqual({ code: 'not-started', cellId: 'a', minutes: 10 });
   });
-  test('[diego 134] an LRP that may take for ever to start keeps its claim', () => {
+  test('[diego 134] keeps the claim if the LRP has no start timeout', () => {
     const desired = [buildDesired({ startTimeoutMs: 0 })];
     expect(words(run({ desired, actual: [claimed(0, 'a')], cells: ['a'] }, late))).toEqual([]);
   });
-  test('an LRP that may take longer to start is given that time on top', () => {
+  test('extends the claim deadline by a long start timeout', () => {
     const desired = [buildDesired({ startTimeoutMs: minutes(30) })];
     const records = { desired, actual: [claimed(0, 'a')], cells: ['a'] };
     expect(words(run(records, builtAt + minutes(40)))).toEqual([]);
     expect(words(run(records, builtAt + minutes(40) + 1))).toEqual(['unclaim 0']);
   });
-  test('a claim whose cell says that the image takes long is kept', () => {
+  test('keeps the claim while the cell reports a slow image pull', () => {
     const desired = [buildDesired({ image: 'big' })];
     const claims = (slowImages: string[]) =>
       words(run({ desired, actual: [claimed(0, 'a')], cells: [buildCell('a', { slowImages })] }, late));
     expect(claims(['big'])).toEqual([]);
     expect(claims(['other'])).toEqual(['unclaim 0']);
   });
-  test('a claim that is to be given back is waited for', () => {
+  test('does not time out a claim that is being retired', () => {
     const retire = { reason: 'stopped on request', since: builtAt };
     const actual = [buildActual({ state: 'CLAIMED', cellId: 'a', retire })];
     expect(words(run({ desired: [web(1)], actual, cells: ['a'] }, late))).toEqual([]);
@@ -291,7 +294,7 @@ describe('claims', () => {
 test.each([
   ['a', []],
   ['b', ['restart 0']],
-])('after crashes on a, the backoff of an instance whose volume is on %s', (home, expected) => {
+])('after crashes on a, skips the backoff only if the volume has moved (volume on %s)', (home, expected) => {
   const crashes = [{ cellId: 'a' as CellId, at: builtAt }];
   const result = run({
     desired: [buildDesired({ instances: 1, mounts: [mountOf('data')] })],

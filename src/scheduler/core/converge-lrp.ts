@@ -1,4 +1,4 @@
-/** What one index of an LRP needs next. It depends on its records, their cells and the time. Drains are in drain.ts. */
+/** Decides the next action for one LRP index from its records, their cells and the time. See drain.ts for drains. */
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -32,7 +32,7 @@ type Actual = Versioned<ActualLrp>;
 
 export interface IndexConvergence {
   readonly decisions: readonly LrpDecision[];
-  /** It is UNCLAIMED and needs a place. */
+  /** Whether the instance is UNCLAIMED and needs to be placed. */
   readonly unclaimed: boolean;
   /** Nothing needs to be done before this moment. */
   readonly dueAt?: Millis | undefined;
@@ -49,11 +49,11 @@ export interface ConvergeContext extends Moment {
   readonly paused: ReadonlySet<CellId>;
   /** Which instances may leave a cell that is drained a few at a time. */
   readonly turns: DrainTurns;
-  /** All servers can give the name of a failed task to a new one. Otherwise no failed task is kept for long. */
+  /** Whether all servers let a new task reuse a failed task's name. If not, failed tasks are only retained briefly. */
   readonly keepsFailures: boolean;
 }
 
-/** @param desired undefined when there is no such LRP. A record that cannot be read does not count as missing */
+/** @param desired undefined if the LRP does not exist. An unreadable record is not treated as missing */
 export function convergeIndex(
   context: ConvergeContext,
   guid: ProcessGuid,
@@ -103,7 +103,7 @@ function whyUnwanted(state: ClusterState, slots: ActualSlots, desired: DesiredLr
 
 const slotNames = ['ordinary', 'suspect', 'evacuating'] as const;
 
-/** Joins the verdicts about several records of one index. */
+/** Merges the results for several records of one index. */
 function together(...verdicts: readonly IndexConvergence[]): IndexConvergence {
   const dueAt = Math.min(...verdicts.map((verdict) => verdict.dueAt ?? Infinity));
   return {
@@ -113,7 +113,10 @@ function together(...verdicts: readonly IndexConvergence[]): IndexConvergence {
   };
 }
 
-/** No LRP asks for it. It stops only if its domain is up to date, because the LRP may not have arrived yet. */
+/**
+ * Handles an instance without an LRP. It is only stopped if its domain is fresh, because the LRP may not have arrived
+ * yet.
+ */
 function orphan(context: ConvergeContext, slots: ActualSlots): IndexConvergence {
   const domain = (slots.ordinary ?? slots.suspect ?? slots.evacuating)?.value.domain;
   if (domain === undefined || !context.state.domains.has(domain)) return nothing;
@@ -144,9 +147,7 @@ function dismissOne(context: ConvergeContext, record: Actual, because: MoveCause
   return { ...nothing, decisions: decision === undefined ? [] : [decision], dueAt };
 }
 
-/**
- * A retired instance must stop in time. If it does not, the event log says so, because an operator can look at the cell.
- */
+/** Logs an event if a retired instance does not stop in time, so that an operator can check the cell. */
 function stopping(
   { state, now }: ConvergeContext,
   record: Actual | undefined,
@@ -218,7 +219,10 @@ function wanted(context: ConvergeContext, slots: ActualSlots, desired: DesiredLr
   }
 }
 
-/** An update has failed or was taken back, and the LRP returns to a definition that has completed. That one must not run again. */
+/**
+ * Marks an instance completed when a rollback returns to a definition that has already completed, so that it does not
+ * run again.
+ */
 function completedBefore(state: ClusterState, record: Actual): LrpDecision | undefined {
   const { completed, guid, state: phase } = record.value;
   if (completed === undefined || (phase !== 'UNCLAIMED' && phase !== 'CRASHED')) return undefined;
@@ -228,7 +232,7 @@ function completedBefore(state: ClusterState, record: Actual): LrpDecision | und
   return { kind: 'complete', record, completed, because: { code: 'returned', definition: change.from } };
 }
 
-/** An instance that starts or runs on a cell that is not lost. */
+/** Handles an instance that is starting or running on an online cell. */
 function onCell(context: ConvergeContext, slots: ActualSlots, desired: DesiredLrp): IndexConvergence {
   const record = slots.ordinary as Actual;
   if (record.value.retire !== undefined) return stopping(context, record, desired);
@@ -248,7 +252,7 @@ function onLostCell(context: ConvergeContext, slots: ActualSlots, suspectIsBack:
   const { suspect } = slots;
   const ordinary = slots.ordinary as Actual;
   const { cellId: lostCell, retire } = ordinary.value;
-  // The order to stop may not have arrived. So an instance that writes to a volume is suspect like any other.
+  // The stop request may not have arrived, so an instance that writes to a volume still becomes suspect.
   if (retire !== undefined && writtenAlone(context.state, ordinary.value).length === 0) {
     const cause = andLost({ code: 'told', said: retire.reason }, lostCell);
     return decided({ kind: 'delete', record: ordinary, because: cause, lostCell });
@@ -261,14 +265,17 @@ function onLostCell(context: ConvergeContext, slots: ActualSlots, suspectIsBack:
   }
   if (suspectIsBack) return decided(suspectIsDrained(context.state, slots) ?? recover(suspect, ordinary));
 
-  // Leases do not all end at the same moment. So the first cells of a storm are replaced on cells that are about to be
-  // lost too. Such a claim must go, or its cell would start it when it returns before the cell of the suspect does.
+  // Leases expire at different times, so a storm's first replacements can land on cells that are about to be lost too.
+  // Release such claims, or the cell would start them if it reconnects before the suspect's cell.
   const waitsElsewhere = ordinary.value.state === 'CLAIMED' && isAwaited(context, suspect.value);
   if (isPaused && !waitsElsewhere) return nothing;
   return decided({ kind: 'unclaim', record: ordinary, because, lostCell });
 }
 
-/** Whether nothing replaces an instance of a lost cell now: it belongs to the cell, must not run twice, or the storm guard waits. */
+/**
+ * Whether to wait for a lost cell instead of replacing its instance: the LRP is `everyCell`, must not run twice, or is
+ * paused by the storm guard.
+ */
 function isAwaited({ state, paused }: ConvergeContext, lrp: ActualLrp | undefined): boolean {
   if (lrp?.cellId === undefined) return false;
   if (paused.has(lrp.cellId) || state.everyCellLrps.has(lrp.guid)) return true;
@@ -300,8 +307,8 @@ function crashed({ state, now }: ConvergeContext, record: Actual, desired: Desir
 }
 
 /**
- * A claimed instance must start in time. It gets more time when its LRP allows a longer start, because the image is
- * pulled first, and when its image is slow to pull: another cell would have to begin again.
+ * Enforces the claim deadline. It is extended by a long start timeout, which only begins after the pull, and waived for
+ * a slow pull that another cell would have to restart.
  */
 function claimed({ state, now }: ConvergeContext, record: Actual, desired: DesiredLrp): IndexConvergence {
   const containers = containersOf<Pick<DesiredLrp, 'startTimeoutMs' | 'healthcheck'>>(desired);
@@ -319,6 +326,6 @@ function claimed({ state, now }: ConvergeContext, record: Actual, desired: Desir
 
   const minutes = Math.round(allowedMs / 60_000);
   const because = { code: 'not-started', cellId: record.value.cellId, minutes } as const;
-  // Its container may write already, so the cell must confirm its end before another one starts.
+  // Its container may already be writing, so the cell must confirm that it stopped before another starts.
   return decided({ kind: writtenBy(state, record.value).length > 0 ? 'retire' : 'unclaim', record, because });
 }

@@ -1,6 +1,6 @@
 /**
- * What holds for every cluster, however broken: the converger's decisions do not contradict each other, can
- * all be written, lead to rest, and are the same whether everything is looked at or only what changed.
+ * Property tests on arbitrary cluster states: the converger's decisions are consistent, can all be committed, converge,
+ * and are the same in full and incremental passes.
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -48,7 +48,7 @@ interface Move {
   readonly to: string;
 }
 
-/** The rebalance that asks for these moves, of the instances that may run where they begin; none without moves. */
+/** Builds a rebalance record for these moves, or nothing if there are none. */
 function rebalanceOf(moves: readonly Move[]): Record<string, string> {
   const asked = moves.filter(({ from, to }) => from !== to);
   if (asked.length === 0) return {};
@@ -66,7 +66,7 @@ const rollout = fc.record({
   hasEnded: fc.constantFrom(false, false, true),
 });
 
-/** What `rollout` draws, as records by key. */
+/** Converts generated rollouts to records by key. */
 function rolloutsOf(drawn: readonly (typeof rollout extends fc.Arbitrary<infer T> ? T : never)[]) {
   const texts = drawn.map(({ guid, atOnce, turns, sinceMs, stopsFirst, hasEnded }) => {
     const asked = {
@@ -237,7 +237,7 @@ describe('the decisions of one pass', () => {
     });
   });
 
-  test('put every wanted index in a bucket: decided, waiting for a place, for time, or as it should be', () => {
+  test('leave every desired index decided, queued, scheduled for later or already correct', () => {
     check((records) => {
       const state = stateOf(storeOf(records));
       const { decisions, work, due } = all(state);
@@ -257,7 +257,7 @@ describe('the decisions of one pass', () => {
     });
   });
 
-  test('put the ordinary record of a wanted index in exactly one bucket: decided, placed next, or left as it is', () => {
+  test("never both decide and queue a desired index's ordinary record", () => {
     check((records) => {
       const state = stateOf(storeOf(records));
       const { decisions, work } = all(state);
@@ -272,7 +272,7 @@ describe('the decisions of one pass', () => {
             (item) => item.kind === 'lrp' && item.guid === value.guid && item.index === index,
           );
           expect(mine.length + placed.length).toBeLessThanOrEqual(1);
-          // Nothing that waits for a place has one, and nothing without a record is left out.
+          // Only UNCLAIMED instances are queued, and every index without a record gets a decision.
           if (placed.length > 0) expect(ordinary?.value.state).toBe('UNCLAIMED');
           if (ordinary !== undefined) continue;
           const about = (guid: string, i: number): boolean => guid === value.guid && i === index;
@@ -282,7 +282,7 @@ describe('the decisions of one pass', () => {
     });
   });
 
-  test('are the same when made twice', () => {
+  test('are deterministic', () => {
     check((records) => {
       const state = stateOf(storeOf(records));
       expect(all(state).decisions.map(text)).toEqual(all(state).decisions.map(text));
@@ -290,11 +290,11 @@ describe('the decisions of one pass', () => {
   });
 });
 
-/** The LRP is looked at again when the step of its rollout is written. */
+/** The LRP is re-evaluated once its rollout step is written. */
 const makesStep = (decisions: readonly Decision[], guid: string): boolean =>
   decisions.some((decision) => decision.kind === 'stepRollout' && decision.rollout.value.guid === guid);
 
-/** Whether a decision makes, replaces or changes the record that counts; those about the others leave it alone. */
+/** Whether a decision creates, replaces or changes the index's ordinary record. */
 function isAboutOrdinary(decision: Decision, guid: ProcessGuid, index: number): boolean {
   if (decision.kind === 'create') return decision.guid === guid && decision.index === index;
   if (decision.kind === 'recover') {
@@ -312,7 +312,7 @@ function decisionIsAbout(decision: Decision, about: (guid: string, index: number
   return 'record' in decision && about(decision.record.value.guid, decision.record.value.index);
 }
 
-/** Runs or starts on a living cell, alone; or crashed for good. */
+/** Whether the instance is running or starting alone on an online cell, or has crashed permanently. */
 function isAsItShouldBe(state: MutableState, guid: ProcessGuid, index: number): boolean {
   const { ordinary, suspect } = state.actual.get(guid)?.get(index) ?? {};
   if (ordinary === undefined) return false;
@@ -326,7 +326,7 @@ function isAsItShouldBe(state: MutableState, guid: ProcessGuid, index: number): 
 }
 
 describe('convergence', () => {
-  test('comes to rest after a few passes when nothing else happens', () => {
+  test('settles within a few passes if nothing else changes', () => {
     check((records) => {
       const store = storeOf(records);
       for (let pass = 0; pass < 8; pass++) write(store, all(stateOf(store)).decisions);
@@ -334,7 +334,7 @@ describe('convergence', () => {
     });
   });
 
-  test('never removes what runs on a living cell and is wanted', () => {
+  test('never deletes a desired instance running on an online cell', () => {
     check((records) => {
       const state = stateOf(storeOf(records));
       for (const decision of all(state).decisions) {
@@ -350,17 +350,17 @@ describe('convergence', () => {
   });
 });
 
-test('from what changed follows all that full passes would decide', () => {
+test('an incremental pass makes the same decisions as a full pass', () => {
   fc.assert(
     fc.property(recordsArbitrary, recordsArbitrary, (before, after) => {
       const store = storeOf(before);
-      // Come to rest first: what is decided afterwards is the consequence of the change alone.
+      // Settle first, so that later decisions result only from the change.
       for (let pass = 0; pass < 8; pass++) write(store, all(stateOf(store)).decisions);
       const state = stateOf(store);
       const from = store.revision;
       const keep = new Map(clusterRecords(after));
       const gone = store.list(root).filter(({ key }) => !keep.has(key) && !key.includes('/domain/'));
-      // The brain looks at everything when a domain becomes fresh, so domains are left as they are.
+      // Leave domains unchanged, because a domain becoming fresh triggers a full pass.
       const puts = [...keep]
         .filter(([key]) => !key.includes('/domain/'))
         .map(([key, value]) => ({ compare: [], puts: [{ key, value }] }));

@@ -1,4 +1,4 @@
-/** What the brain does for a drain that a reboot has begun. */
+/** Tests drains started by a host reboot. */
 import { expect, test } from 'vitest';
 import {
   buildActual,
@@ -22,13 +22,13 @@ test.each<[string, Upkeep | undefined, string | undefined, boolean]>([
   ['names no boot', reboot, undefined, false],
   ['was drained by an operator', undefined, 'second', false],
   ['is being removed', { kind: 'removal' }, 'second', false],
-])('the drain of a host that %s', (_what, upkeep, hostBoot, ends) => {
+])('decides whether to undrain a host that %s', (_what, upkeep, hostBoot, ends) => {
   const state = buildState({ cells: [buildCell('a', { hostBoot })], specs: [buildDrained('a', { upkeep })] });
   expect(kinds(state).includes('undrain')).toBe(ends);
 });
 
 test.each([false, true])(
-  'an instance without a replacement goes only when the reboot says so: %s',
+  'stops an instance without a replacement only if isStopping is set: %s',
   (isStopping) => {
     const state = buildState({
       desired: [buildDesired()],

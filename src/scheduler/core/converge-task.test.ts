@@ -1,4 +1,4 @@
-/** The converger's table for tasks. */
+/** Table-driven tests of the converger's task decisions. */
 import { describe, expect, test } from 'vitest';
 import { buildCell, buildState, buildTask, builtAt } from '../../../test/kit/builders.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -9,7 +9,7 @@ import { serverKey } from '../../store/core/keys.ts';
 import { converge } from './converge.ts';
 import { fullScope } from './scope.ts';
 
-/** What is decided of one task on a cluster whose only cell is `a`: the kind, or `place`, or `nothing`. */
+/** Returns the decision kind, `place` or `nothing` for a task in a cluster whose only cell is `a`. */
 function verdict(task: Task, now: number): { what: string; because?: MoveCode | undefined; due: number[] } {
   const state = buildState({ tasks: [task], cells: ['a'] });
   const { decisions, work, due } = converge({ state, scope: fullScope(), now });
@@ -22,7 +22,7 @@ const soon = builtAt + 1_000;
 const pendingEnd = builtAt + defaults.taskPendingExpiryMs;
 
 describe('a PENDING task', () => {
-  test('[diego 29] wants a place, on every pass', () => {
+  test('[diego 29] is queued for placement', () => {
     expect(verdict(buildTask(), soon)).toEqual({ what: 'place', due: [pendingEnd] });
   });
   test('[diego 56] fails after 30 minutes without a start', () => {
@@ -32,10 +32,10 @@ describe('a PENDING task', () => {
       because: 'task-expired',
     });
   });
-  test('[diego 57] fails after 30 minutes also when a cell was to start it', () => {
+  test('[diego 57] fails after 30 minutes even if it was assigned to a cell', () => {
     expect(verdict(buildTask({ cellId: 'a' }), pendingEnd).what).toBe('failTask');
   });
-  test('that a living cell is to start is left to it', () => {
+  test('stays assigned to an online cell until the claim deadline', () => {
     const startBy = builtAt + defaults.claimDeadlineMs;
     expect(verdict(buildTask({ cellId: 'a' }), soon)).toMatchObject({ what: 'nothing', due: [startBy] });
     expect(verdict(buildTask({ cellId: 'a' }), startBy)).toMatchObject({
@@ -43,13 +43,13 @@ describe('a PENDING task', () => {
       because: 'not-started',
     });
   });
-  test('that a lost cell was to start waits for another', () => {
+  test('is unassigned if its cell is lost', () => {
     expect(verdict(buildTask({ cellId: 'lost' }), soon).what).toBe('unassignTask');
   });
 });
 
 describe('a RUNNING task', () => {
-  test('on a living cell is left alone, however long it takes', () => {
+  test('on an online cell is left alone, however long it runs', () => {
     const task = buildTask({ state: 'RUNNING', cellId: 'a', attempt: 'x' });
     expect(verdict(task, pendingEnd * 2)).toEqual({ what: 'nothing', due: [] });
   });
@@ -68,7 +68,7 @@ describe('a RUNNING task', () => {
       'it reached its time limit, last seen at step 2 (upload of /out)',
     ]);
   });
-  test('is not judged by its time limit before a cell that has just started could report its end', () => {
+  test('is not failed for its time limit until a newly started cell has had time to report', () => {
     const [startedAt, now] = [builtAt, builtAt + 600_000];
     const task = buildTask({ state: 'RUNNING', cellId: 'a', attempt: 'x', startedAt, timeLimitMs: 30_000 });
     const state = buildState({ tasks: [task], cells: [buildCell('a', { registeredAt: now })] });
@@ -92,7 +92,7 @@ describe('a finished task', () => {
     expect(verdict(completed, keptUntil - 1)).toEqual({ what: 'nothing', due: [keptUntil] });
     expect(verdict(completed, keptUntil).what).toBe('deleteTask');
   });
-  test('that failed is kept for a week, if no server is older', () => {
+  test('is retained for a week if it failed, unless a server runs an older release', () => {
     const failed: Task = { ...completed, failed: true };
     const failureUntil = builtAt + defaults.failedTaskKeptMs;
     expect(verdict(failed, keptUntil)).toEqual({ what: 'nothing', due: [failureUntil] });
@@ -102,7 +102,7 @@ describe('a finished task', () => {
     const { decisions } = converge({ state, scope: fullScope(), now: keptUntil });
     expect(decisions.map(({ kind }) => kind)).toEqual(['deleteTask']);
   });
-  test('of too many that failed, the newest stay', () => {
+  test('is deleted, oldest first, if too many have failed', () => {
     const count = defaults.failedTasksMax + 2;
     const tasks = Array.from({ length: count }, (_, at) =>
       buildTask({ guid: `t${at}`, state: 'COMPLETED', failed: true, firstCompletedAt: builtAt + at }),
@@ -114,7 +114,7 @@ describe('a finished task', () => {
     expect(deleted(keptUntil)).toEqual(['t0']);
     expect(deleted(keptUntil + count)).toEqual(['t0', 't1']);
   });
-  test('[diego 59] that somebody resolves is deleted when that is stuck', () => {
+  test('[diego 59] is deleted if it is stuck in RESOLVING', () => {
     const resolving: Task = { ...completed, state: 'RESOLVING' };
     const stuckAt = builtAt + defaults.taskResolvingMs;
     expect(verdict(resolving, stuckAt - 1)).toEqual({ what: 'nothing', due: [stuckAt] });

@@ -1,6 +1,6 @@
 /**
- * What one task needs next. A task runs at most once. If its cell is lost after it started, it fails. If it did not
- * start yet, another cell may take it.
+ * Decides the next action for one task. Tasks run at most once, so losing the cell fails a started task and reschedules
+ * one that has not started.
  */
 
 import { stepOn } from '../../model/cell.ts';
@@ -19,7 +19,7 @@ import { whyNotOn } from './volumes/converge-volumes.ts';
 
 export interface TaskConvergence {
   readonly decision?: TaskDecision | undefined;
-  /** It is PENDING and needs a place. */
+  /** Whether the task is PENDING and needs to be placed. */
   readonly pending: boolean;
   /** Nothing needs to be done before this moment. */
   readonly dueAt?: Millis | undefined;
@@ -50,7 +50,10 @@ export function convergeTask(context: ConvergeContext, task: Versioned<Task>): T
 
 const endOf = ({ firstCompletedAt, updatedAt }: Task): Millis => firstCompletedAt ?? updatedAt;
 
-/** Failed tasks beyond the newest 1,000. Each stays for two minutes, so that whoever waits for it learns of its end. */
+/**
+ * Deletes failed tasks beyond the latest 1,000. Each is retained for two minutes so that waiting clients see its
+ * result.
+ */
 export function surplusFailures({ state, now }: Pick<ConvergeContext, 'state' | 'now'>): TaskDecision[] {
   const { tasksFailed } = state.counts;
   const surplus = tasksFailed.size - defaults.failedTasksMax;
@@ -89,7 +92,7 @@ function pending({ state, now }: ConvergeContext, task: Versioned<Task>): TaskCo
   return elsewhere({ code: 'not-started', cellId, minutes });
 }
 
-/** No other cell can take it. */
+/** A task that runs inside an instance cannot move to another cell. */
 function pendingInside(
   state: ConvergeContext['state'],
   task: Versioned<Task>,
@@ -100,14 +103,16 @@ function pendingInside(
   return { decision: { ...fail(task, 'task-cell-lost'), lostCell: cellId }, pending: false };
 }
 
-/** A cell ends a command inside an instance by itself, and needs this long to report it with its output. */
+/** Cells enforce the time limit for commands inside an instance, and get this long to report the output. */
 const cellFirstMs = 60_000;
-/** A leader that looks later than this has waited for the cell, or was away itself. */
+/** A leader that checks later than this has been waiting for the cell, or was down itself. */
 const onTimeMs = 5_000;
-/** What a cell needs for its reports after it or the leader has started. */
+/** Time for a cell to send its reports after it or the leader has started. */
 const reportsMs = 15_000;
 
-/** The task may have ended in time while its cell could not report it. So that cell gets the first word. */
+/**
+ * Gives the cell time to report first, because the task may have finished in time while the cell could not report it.
+ */
 function judgedAt({ state, now }: ConvergeContext, { cellId, inside }: Task, limitAt: Millis): Millis {
   const waits = inside !== undefined || isLost(state, cellId) || now - limitAt > onTimeMs;
   const starts = [state.leader?.value.since, cellId && state.cells.get(cellId)?.value.registeredAt];
@@ -149,7 +154,10 @@ function running({ state, now, paused }: ConvergeContext, task: Versioned<Task>)
 /** Long enough for a restart of an agent on a busy host. */
 const runPatienceMs = 60_000;
 
-/** Nothing replaces a task, so there is no hurry. One inside an instance, or with a client, ends with its agent. */
+/**
+ * Tasks are never replaced, so wait for the cell. Interactive tasks and those inside an instance end with their agent,
+ * and fail immediately.
+ */
 function givenUpAt(
   { roster }: ConvergeContext['state'],
   { cellId, interactive, inside }: Task,

@@ -1,6 +1,6 @@
 /**
- * The converger compares what should run with what runs, and decides what to change. It remembers nothing: the same
- * state gives the same decisions.
+ * The converger compares desired and actual state and decides what to change. It is stateless, so the same state yields
+ * the same decisions.
  */
 
 import type { LrpWork, Work } from '../../model/auction.ts';
@@ -25,7 +25,7 @@ import { pausedCells } from './storm.ts';
 import { stepRollout } from './updates/rollout.ts';
 import { lrpToPlace, taskToPlace } from './volumes/storage.ts';
 
-/** Something to look at again at a certain time. */
+/** An index or task to recheck at a given time. */
 export interface Due {
   readonly at: Millis;
   readonly what: DueKey;
@@ -39,15 +39,15 @@ export interface ConvergeInput {
   readonly state: ClusterState;
   readonly scope: Scope;
   readonly now: Millis;
-  /** See `Moment`. Absent: no host has service addresses. */
+  /** See `Moment`. Omitted if no host has service addresses. */
   readonly routes?: number | undefined;
 }
 
 export interface ConvergeResult {
   readonly decisions: readonly Decision[];
-  /** Instances and tasks that need a place. */
+  /** Instances and tasks that need to be placed. */
   readonly work: readonly Work[];
-  /** When to look again, even if nothing changes. */
+  /** When to check again, even if nothing changes. */
   readonly due: readonly Due[];
 }
 
@@ -57,7 +57,7 @@ interface Collected {
   readonly due: Due[];
 }
 
-/** Indexes in one step: about 25 ms of one core. */
+/** Indexes per step, which takes about 25 ms of CPU time. */
 const indexesPerStep = 10_000;
 
 export function converge(input: ConvergeInput): ConvergeResult {
@@ -69,8 +69,8 @@ export function converge(input: ConvergeInput): ConvergeResult {
 }
 
 /**
- * The same in short steps, so that a server with 250,000 instances still answers. The state may change between steps.
- * That is safe: each write compares the records that it was decided from, and changed records are looked at again.
+ * Like `converge`, but yields so that a server with 250,000 instances stays responsive. The state may safely change
+ * between steps, because each write compares the records it was based on, and changed records are re-evaluated.
  */
 export function* convergeSteps(input: ConvergeInput): Generator<void, ConvergeResult> {
   const { state, scope, now, routes = Number.POSITIVE_INFINITY } = input;
@@ -147,8 +147,8 @@ function everyIndex(
 }
 
 /**
- * Decides about the LRP as a whole. Returns the indexes that have their turn in a rollout. Undefined: nothing is decided
- * about its instances now.
+ * Makes LRP-level decisions. Returns the indexes that a rollout is replacing, or undefined to skip the LRP's instances
+ * in this pass.
  */
 function convergeLrp(
   context: ConvergeContext,
@@ -157,7 +157,7 @@ function convergeLrp(
   into: Collected,
 ): readonly number[] | undefined {
   const { state } = context;
-  // If the definition cannot be read, nobody knows what should run, so nothing is touched.
+  // If the LRP's record is unreadable, its desired state is unknown, so leave it alone.
   if (desired === undefined && state.corrupt.has(desiredKey(guid))) return undefined;
 
   const assigned = desired && stepEveryCell(state, desired);
@@ -168,7 +168,7 @@ function convergeLrp(
 
   const rollout = stepRollout(state, guid, context.now);
   if (rollout.decision !== undefined) {
-    // When this is written, the whole LRP is looked at again.
+    // Writing this decision triggers a re-evaluation of the whole LRP.
     into.decisions.push(rollout.decision);
     return undefined;
   }
@@ -210,7 +210,7 @@ function convergeOneIndex(
   if (verdict.dueAt !== undefined) into.due.push({ at: verdict.dueAt, what: { kind: 'index', guid, index } });
 }
 
-/** Work of an instance that has its turn in a rollout. */
+/** Marks a workload as a rollout replacement. */
 function asRenewal(state: ClusterState, work: LrpWork): LrpWork {
   const { guid, index } = work;
   const { suspect, evacuating } = state.actual.get(guid)?.get(index) ?? {};

@@ -1,6 +1,6 @@
 /**
- * The decisions of the converger: what to change, and why. mutations.ts turns them into writes, and brain-events.ts into
- * lines of the event log.
+ * The converger's decisions: what to change, and why. mutations.ts turns them into writes, and brain-events.ts into
+ * events.
  */
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -19,7 +19,7 @@ import type { Versioned } from '../../store/core/versioned.ts';
 type Actual = Versioned<ActualLrp>;
 
 interface Because {
-  /** Decisions about one LRP with equal causes share one line of the event log. */
+  /** Decisions for one LRP with the same cause share one event. */
   readonly because: MoveCause;
   /** The decision depends on this cell being lost. The write checks that it still is. */
   readonly lostCell?: CellId | undefined;
@@ -30,48 +30,53 @@ interface Because {
 export type LrpDecision = Because &
   (
     | {
-        /** The index has no ordinary record. It gets one, which needs a place. */
+        /** Creates an UNCLAIMED record for an index that has no ordinary record. */
         readonly kind: 'create';
         readonly guid: ProcessGuid;
         readonly index: number;
         readonly domain: string;
-        /** The number of the definition that it is to run. */
+        /** The definition number to run. */
         readonly definition: number;
-        /** The suspect that it replaces. The new record continues its crash count. */
+        /** The suspect being replaced. The new record inherits its crash count. */
         readonly former?: ActualLrp | undefined;
       }
     /** Nothing runs for this record, or its cell is lost and cannot be told to stop. */
     | { readonly kind: 'delete'; readonly record: Actual }
     /** The cell must stop the instance. The record is deleted after the container. */
     | { readonly kind: 'retire'; readonly record: Actual }
-    /** The cell is lost. The instance becomes suspect, and a new ordinary record needs a place. */
+    /** The cell is lost. The instance becomes suspect, and an UNCLAIMED replacement is created. */
     | { readonly kind: 'replace'; readonly record: Actual }
     /** The cell was lost together with many others. The instance becomes suspect, and nothing replaces it yet. */
     | { readonly kind: 'suspect'; readonly record: Actual }
     /**
-     * The cell is being drained. The instance moves to the evacuating slot, and a new ordinary record needs a place. A
-     * suspect already has that new record, so only its slot changes.
+     * The cell is draining. The instance moves to the evacuating slot, and an UNCLAIMED replacement is created. A
+     * suspect already has a replacement, so only its slot changes.
      */
     | { readonly kind: 'evacuate'; readonly record: Actual }
     /** It must stop before its replacement starts, so the leader lets the next cell prepare. */
     | { readonly kind: 'prepare'; readonly record: Actual; readonly preparation: Preparation }
-    /** Its replacement is ready. Clients turn away from the old instance before it stops. */
+    /** The replacement is ready, so the old instance is taken out of rotation before it stops. */
     | { readonly kind: 'turnAway'; readonly record: Actual }
-    /** Nothing replaces the instance after all, so clients may use it again. */
+    /** The instance is no longer being replaced, so it receives traffic again. */
     | { readonly kind: 'welcomeBack'; readonly record: Actual }
-    /** Its LRP runs one instance on every cell from now on, or not any more. So it belongs to its cell, or to none. */
+    /** Pins the instance to its cell or unpins it, after `everyCell` was enabled or disabled. */
     | { readonly kind: 'bind'; readonly record: Actual }
-    /** The cell did not stop it in time. The event log says so once, and the cell is asked again. */
+    /** The cell did not stop it in time. Logs one event and repeats the stop request. */
     | { readonly kind: 'remind'; readonly record: Actual }
-    /** The cell came back, or its drain was cancelled, before a replacement ran. The old instance counts again. */
+    /**
+     * Reinstates the old instance, because its cell reconnected or its drain was cancelled before a replacement ran.
+     */
     | { readonly kind: 'recover'; readonly suspect: Actual; readonly ordinary: Actual | undefined }
-    /** The LRP returns to the definition of the old instance, which still runs. Both instances change places. */
+    /**
+     * The LRP is rolling back to the definition of the old instance, which is still running. The two instances swap
+     * slots.
+     */
     | { readonly kind: 'exchange'; readonly old: Actual; readonly ordinary: Actual }
-    /** The claimed instance did not start. It needs another place. */
+    /** The claimed instance did not start and must be rescheduled. */
     | { readonly kind: 'unclaim'; readonly record: Actual }
-    /** A crashed instance has waited long enough. `isAfresh`: its crashes are forgotten. */
+    /** A crashed instance's backoff has ended. `isAfresh` resets its crashes. */
     | { readonly kind: 'restart'; readonly record: Actual; readonly isAfresh?: boolean }
-    /** The LRP returns to a definition that has completed before. */
+    /** The LRP is rolling back to a definition that has already completed. */
     | {
         readonly kind: 'complete';
         readonly record: Actual;
@@ -105,18 +110,18 @@ export type RebalanceDecision = Because & {
   readonly moves: readonly RequestedMove[];
 };
 
-/** A rollout makes a step. Without `next`, its record is deleted. */
+/** Advances a rollout. Without `next`, its record is deleted. */
 export type RolloutDecision = Because & {
   readonly kind: 'stepRollout';
   readonly rollout: Versioned<Rollout>;
   readonly next: Rollout | undefined;
-  /** The LRP gets another definition with the step. */
+  /** Set if the step also changes the LRP's definition. */
   readonly redefined?: { readonly record: Versioned<DesiredLrp>; readonly value: DesiredLrp };
   /** The definition that has failed. */
   readonly failed?: UpdateStep['failed'];
 };
 
-/** Cells come or go for an LRP that runs one instance on every cell. `cells`: the new cell of each index. */
+/** Changes the cells of an `everyCell` LRP. `cells` has the new cell for each index. */
 export type CellsDecision = Because & {
   readonly kind: 'assignCells';
   readonly desired: Versioned<DesiredLrp>;

@@ -33,7 +33,7 @@ async function begin(lrp: object = {}, crashed: Partial<ActualLrp> = {}) {
 }
 
 test.each([8, 200])(
-  'after %i crashes it starts when its database is ready, and for no other service',
+  'after %i crashes, restarts early only when its own dependency becomes ready',
   async (crashCount) => {
     const { change, tries } = await begin({}, { crashCount });
     await change('other', { routable: true });
@@ -43,7 +43,7 @@ test.each([8, 200])(
   },
 );
 
-test('if it crashes again, it gets one more early try, and then its long pause', async () => {
+test('retries early once more after another crash, then resumes the backoff', async () => {
   const { world, change, tries } = await begin();
   world.badImages.add('worker:1');
   await change('db', { routable: true });
@@ -56,7 +56,7 @@ test.each([
   ['a delay of its own', { restart: { delayMs: 600_000 } }, { pauseMs: 600_000 }],
   ['a limit of attempts', { restart: { maxAttempts: 3 } }, { pauseMs: null }],
   ['an end that is final', {}, { isFinal: true }],
-])('%s holds', async (_, lrp, crashed) => {
+])('does not restart early with %s', async (_, lrp, crashed) => {
   const { change, tries } = await begin(lrp, crashed);
   await change('db', { routable: true });
   expect(tries()).toBe(0);

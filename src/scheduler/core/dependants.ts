@@ -1,4 +1,6 @@
-/** An instance that has crashed without its database must not wait up to 16 minutes once that is back. */
+/**
+ * Restarts a crashed instance as soon as its dependency is ready again, instead of backing off for up to 16 minutes.
+ */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -17,7 +19,7 @@ function servicesBeside({ applications, desired }: ClusterState, guid: ProcessGu
   return { all, own: all.find((service) => service.guid === guid) };
 }
 
-/** When a crashed instance starts because a service that it depends on is ready again. Infinity: there is no such time. */
+/** Returns when to restart a crashed instance early because a dependency is ready again, or Infinity if never. */
 export function earlyStartOf(
   state: ClusterState,
   { value, revision }: Actual,
@@ -33,7 +35,7 @@ export function earlyStartOf(
         .sort((a, b) => a.revision - b.revision);
       if (first === undefined) return Infinity;
       if (first.revision > revision) return 0;
-      // A service without a check counts as ready before it listens. So a second try follows.
+      // A service without a check is ready before it is listening, so allow a second attempt.
       const againAt = first.value.updatedAt + defaults.crashBackoffMs;
       return value.since < againAt ? againAt : Infinity;
     });

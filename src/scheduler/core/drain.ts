@@ -1,4 +1,4 @@
-/** What the drain of a cell means for its instances and itself. How they leave is in leaving.ts. */
+/** Drain decisions for a cell and its instances. See leaving.ts for how instances leave. */
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { CellSpec, Drain } from '../../model/cell-spec.ts';
@@ -11,8 +11,7 @@ import type { LrpDecision } from './decision.ts';
 import { progressOf, type ReplacementHealth } from './updates/replacement.ts';
 import { tieOf, writtenBy } from './volumes/storage.ts';
 
-// A cell can be drained a few instances at a time. Whose turn it is follows from the records alone, so every leader
-// decides the same.
+// Throttles a drain to a few instances at a time. The order depends only on stored records, so every leader agrees.
 
 export interface DrainTurns {
   /** Whether the ordinary instance with this key may begin to leave. */
@@ -30,7 +29,7 @@ export function createDrainTurns(state: ClusterState): DrainTurns {
   };
 }
 
-/** If the replacement has no place, or waits after crashes, the next instance need not wait for it. */
+/** A replacement that cannot be placed or is in crash backoff does not hold up the next instance. */
 const isComing = (state: ClusterState, replacement: ActualLrp | undefined): boolean =>
   !['crashed', 'nowhere'].includes(progressOf(state, replacement));
 
@@ -42,7 +41,7 @@ function turnsOf(state: ClusterState, cellId: CellId, maxParallel: number): Read
     if (state.everyCellLrps.has(ref.guid)) continue;
     const slots = state.actual.get(ref.guid)?.get(ref.index);
     const record = slots?.[ref.slot]?.value;
-    // It is replaced, or it stops already, so no other instance has to wait for it.
+    // Already replaced or stopping, so it does not hold up other instances.
     if (record === undefined || (record.retire ?? record.turnedAwayAt) !== undefined) continue;
     if (runsOnce(state, record)) continue;
     if (ref.slot === 'evacuating') moving += isComing(state, slots?.ordinary?.value) ? 1 : 0;
@@ -64,23 +63,23 @@ export function drainOf(state: ClusterState, cellId: CellId | undefined): Drain 
   return cellId === undefined ? undefined : state.cellSpecs.get(cellId)?.value.drain;
 }
 
-/** Why the drain does not wait any longer for replacements. Undefined while it does. */
+/** Returns why the drain has stopped waiting for replacements, or undefined if it is still waiting. */
 export function cutShort({ force, deadlineAt }: Drain, cellId: CellId, now: Millis): MoveCause | undefined {
   if (force) return { code: 'drained-by-force', cellId };
   if (deadlineAt !== undefined && deadlineAt <= now) return { code: 'drain-deadline', cellId };
   return undefined;
 }
 
-/** What the ordinary instance of an index needs, when its cell is being drained. */
+/** Decides what to do with an index's ordinary instance on a draining cell. */
 export function drained({ state, now, turns }: DrainContext, slots: ActualSlots): ReplacementHealth {
   const record = slots.ordinary;
   const cellId = record?.value.cellId;
   if (record === undefined || cellId === undefined || record.value.retire !== undefined) return {};
 
   const drain = drainOf(state, cellId);
-  // What belongs to the cell stops last: every-cell.ts.
+  // `everyCell` instances stop last. See every-cell.ts.
   if (drain === undefined || state.everyCellLrps.has(record.value.guid)) return {};
-  // The drain waits for it as for a task.
+  // The drain waits for a one-shot instance to finish, as it does for a task.
   if (runsOnce(state, record.value) && cutShort(drain, cellId, now) === undefined)
     return { dueAt: drain.deadlineAt };
 
@@ -90,7 +89,7 @@ export function drained({ state, now, turns }: DrainContext, slots: ActualSlots)
   if (record.value.state === 'CLAIMED') {
     if (writtenBy(state, record.value).length === 0)
       return { decision: { kind: 'unclaim', record, because, drainedBy } };
-    // Its container may write already. It leaves like the others when it runs.
+    // Its container may already be writing, so evacuate it normally once it is running.
     return cut
       ? { decision: { kind: 'retire', record, because: cut, drainedBy } }
       : { dueAt: drain.deadlineAt };

@@ -1,4 +1,4 @@
-/** An LRP changes from a number of instances to one on every cell, and back. */
+/** Tests switching an LRP between a fixed instance count and `everyCell`. */
 import { expect, test } from 'vitest';
 import { builtAt } from '../../../test/kit/builders.ts';
 import { LrpPlay } from '../../../test/kit/cli/lrp-play.ts';
@@ -11,7 +11,7 @@ import { plan } from './plan/plan.ts';
 const web = 'web' as ProcessGuid;
 const room = { c1: 9, c2: 9, c3: 9 };
 
-/** The cells do what they are told until nothing changes. */
+/** Runs the brain and simulated cells until the state settles. */
 function settle(play: LrpPlay): LrpPlay {
   for (let round = 0; round < 6; round++) play.decide().work().after(2_000);
   return play.decide();
@@ -31,7 +31,7 @@ const cellsOf = (play: LrpPlay): string[] => play.records.map(({ value }) => val
 const instancesOf = (play: LrpPlay): Map<string | undefined, string | undefined> =>
   new Map(play.records.map(({ value }) => [value.cellId, value.instanceGuid]));
 
-test('each cell keeps the instance that it has, a second one stops, and the other cells get one', () => {
+test('switching keeps one instance per cell, stops duplicates and fills the other cells', () => {
   const play = new LrpPlay({ room, on: ['c2', 'c2', 'c1'] });
   const before = instancesOf(play);
   const first = play.slots(0).ordinary?.value.instanceGuid;
@@ -45,7 +45,7 @@ test('each cell keeps the instance that it has, a second one stops, and the othe
   expect(play.desired).toMatchObject({ everyCell: true, instances: 3 });
 });
 
-test('an instance belongs to its cell from then on, and no longer when the LRP is back at a number', () => {
+test('pins instances to their cells, and unpins them when switching back', () => {
   const homes = (play: LrpPlay) => play.records.map(({ value }) => value.home ?? '-').sort();
   const play = settle(toEveryCell(new LrpPlay({ room, on: ['c1', 'c2'] })));
   expect(homes(play)).toEqual(['c1', 'c2', 'c3']);
@@ -60,7 +60,7 @@ test('an instance belongs to its cell from then on, and no longer when the LRP i
   expect(play.ready).toBe(3);
 });
 
-test('back at a number, the instances stay where they are, and those beyond it stop', () => {
+test('switching back keeps instances in place and stops any surplus', () => {
   const play = settle(toEveryCell(new LrpPlay({ room, on: ['c1'] })));
   const before = instancesOf(play);
   settle(toNumber(play));
@@ -81,7 +81,7 @@ test('sticky instances keep their home', () => {
   expect(settle(play).records.map(({ value }) => value)).toEqual(before);
 });
 
-test('the plan says what starts and what stops', () => {
+test('the plan lists what starts and what stops', () => {
   const { state, desired } = new LrpPlay({ room, on: ['c2', 'c2', 'c1'] });
   const everywhere = plan(state, { kind: 'reshape', next: switchEveryCell(desired, true) }, builtAt);
   expect(everywhere).toMatchObject({
@@ -98,7 +98,7 @@ test('the plan says what starts and what stops', () => {
   });
 });
 
-test('the plan of an update to every cell has the new cells too', () => {
+test('the plan for an update that enables everyCell includes the new cells', () => {
   const { state, desired } = new LrpPlay({ room, on: ['c1'] });
   const next = { ...switchEveryCell(desired, true), generation: 2, image: 'web:2' };
   const outcome = plan(state, { kind: 'update', next, atOnce: 1, stopFirst: false }, builtAt);
@@ -106,7 +106,7 @@ test('the plan of an update to every cell has the new cells too', () => {
   expect(outcome.stopFirst).toMatchObject([{ index: 0, from: 'c1', code: 'every-cell' }]);
 });
 
-test('until a server has looked which cells fit, all instances stay', () => {
+test('keeps all instances until the eligible cells are assigned', () => {
   const { desired } = new LrpPlay({ room, on: ['c1', 'c1'] });
   expect([...wantedIndexes(switchEveryCell(desired, true))]).toEqual([0, 1]);
 });

@@ -1,4 +1,4 @@
-/** Which cell each index of an LRP belongs to when it runs one instance on every cell. */
+/** Tests how the indexes of an `everyCell` LRP are assigned to cells. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
@@ -69,7 +69,7 @@ describe('indexes', () => {
     expect(text(nextCells(cells(before), judge))).toBe(after);
   });
 
-  test('whatever comes and goes, each cell has one index, keeps it, and takes none that is in use', () => {
+  test('each cell keeps one stable index, and never gets one that is still in use', () => {
     const some = fc.uniqueArray(fc.constantFrom(...(cells('abcdefgh') as CellId[])), { maxLength: 8 });
     const step = fc.record({ keeps: some, takers: some, slow: fc.uniqueArray(fc.nat(9)) });
     fc.assert(
@@ -107,7 +107,7 @@ describe('indexes', () => {
   });
 });
 
-describe('cells that fit', () => {
+describe('eligible cells', () => {
   const cordoned = (cellId: string): CellSpec => ({
     v: 1,
     cellId: cellId as CellId,
@@ -192,7 +192,7 @@ describe('cells that fit', () => {
     expect(given(rules, known, records as Parameters<typeof buildState>[0])).toBe(expected);
   });
 
-  test('a neighbour that leaves stops nothing that runs', () => {
+  test('keeps a running instance when its sameCellAs target leaves', () => {
     const records = { cells: ['a', 'b'], desired: [web], actual: [webOn('b')] };
     const runs = buildActual({ guid: 'shipper', state: 'RUNNING', cellId: 'a' });
     expect(given({ sameCellAs: 'web' }, 'ab', records)).toBe('-b');

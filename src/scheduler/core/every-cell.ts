@@ -1,6 +1,6 @@
 /**
- * One instance on every cell that fits. The record of the LRP says which cell each index belongs to, so every leader
- * decides the same. An instance of a lost cell waits until the cell is back or an operator forgets it.
+ * Runs one instance on every eligible cell. The LRP record maps indexes to cells, so every leader agrees. An instance
+ * on a lost cell waits until the cell reconnects or an operator forgets it.
  */
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -31,7 +31,7 @@ interface Judge {
   isFree(index: number): boolean;
 }
 
-/** The cell of each index from now on. An index gets another cell only after it was free. */
+/** Returns the new cell for each index. An index is only reassigned once it is free. */
 export function nextCells(before: Cells, { keeps, takers, isFree }: Judge): (CellId | null)[] {
   const cells = before.map((cellId, index) => (cellId !== null && keeps(cellId, index) ? cellId : null));
   const assigned = new Set(cells);
@@ -46,7 +46,7 @@ export function nextCells(before: Cells, { keeps, takers, isFree }: Judge): (Cel
   return cells;
 }
 
-/** The LRP gets or loses cells. Undefined: it has the right ones, or runs no instance on every cell. */
+/** Updates the LRP's cells. Returns undefined if they are already correct or it is not an `everyCell` LRP. */
 export function stepEveryCell(
   state: ClusterState,
   desired: Versioned<DesiredLrp>,
@@ -85,8 +85,8 @@ export function withItsCells(state: ClusterState, lrp: DesiredLrp): DesiredLrp {
 }
 
 /**
- * Where the instances are of an LRP that had a number of them until now. They stay there. Of several on one cell only one
- * does, and it is one that serves.
+ * Derives the initial cells from existing instances when an LRP switches to `everyCell`. Keeps one instance per cell,
+ * preferring a ready one.
  */
 function cellsSoFar(state: ClusterState, { guid }: DesiredLrp): Cells {
   const placed = [...(state.actual.get(guid) ?? [])].flatMap(([index, { ordinary }]) => {
@@ -104,7 +104,7 @@ function cellsSoFar(state: ClusterState, { guid }: DesiredLrp): Cells {
   return cells;
 }
 
-/** Whether the record of a running instance must say that it belongs to its cell, or must not say so any more. */
+/** Whether a running instance's `home` must be set or cleared. */
 export function isMisbound(state: ClusterState, desired: DesiredLrp, lrp: ActualLrp): boolean {
   const isBound = desired.everyCell === true || lrpOf(state, lrp)?.placement.sticky === true;
   return lrp.state === 'RUNNING' && isBound !== (lrp.home !== undefined);
@@ -112,11 +112,11 @@ export function isMisbound(state: ClusterState, desired: DesiredLrp, lrp: Actual
 
 interface Fit {
   byRules(presence: CellPresence): boolean;
-  /** As everywhere, neighbours count only when an instance gets its place. One that runs stays. */
+  /** As elsewhere, affinity rules only apply at placement, so a running instance stays. */
   byNeighbours(presence: CellPresence): boolean;
 }
 
-/** Uses the auction's own filters. Room does not count: an instance without room waits on its cell. */
+/** Uses the auction's filters but ignores capacity, because an instance that does not fit waits for its cell. */
 function fitOf(state: ClusterState, lrp: DesiredLrp): Fit {
   const { storage, ...first } = lrpToPlace(state, lrp, 0);
   // Each cell has volumes of its own, and an instance waits there for them.
@@ -138,7 +138,7 @@ function fitOf(state: ClusterState, lrp: DesiredLrp): Fit {
 
 const nobody = new Tally();
 
-/** Which of the LRPs that the rules name run on each cell. */
+/** Returns, for each cell, which of the LRPs in the affinity rules run there. */
 function neighboursOf(state: ClusterState, { placement }: DesiredLrp): ReadonlyMap<CellId, Tally> {
   const around = new Map<CellId, Tally>();
   for (const guid of neighbourNames(placement)) {
@@ -155,7 +155,7 @@ function neighboursOf(state: ClusterState, { placement }: DesiredLrp): ReadonlyM
   return around;
 }
 
-/** The LRPs whose instances decide which cells fit. */
+/** The LRPs that `sameCellAs` and `notWith` refer to. */
 export const neighbourNames = ({ sameCellAs, notWith }: DesiredLrp['placement']): readonly ProcessGuid[] =>
   sameCellAs === undefined ? notWith : [sameCellAs, ...notWith];
 
@@ -164,7 +164,7 @@ const hasContainer = (slots: ActualSlots | undefined): boolean =>
     (record) => record !== undefined && claimant(record.value) !== undefined,
   );
 
-/** A cell whose engine is down fits too: the instance waits there. */
+/** A cell whose engine is down is still eligible. Its instance waits for the engine. */
 function takesNew({ cellSpecs, corrupt }: ClusterState, cellId: CellId): boolean {
   const spec = cellSpecs.get(cellId)?.value;
   return (spec?.cordon ?? spec?.drain) === undefined && !corrupt.has(cellSpecKey(cellId));
@@ -182,7 +182,7 @@ function isLastOn(state: ClusterState, cellId: CellId): boolean {
 export const isForgotten = ({ roster }: ClusterState, cellId: CellId): boolean =>
   roster !== undefined && !Object.hasOwn(roster.value.cells, cellId);
 
-/** Why an instance must go whose index no cell has any more. */
+/** Returns the reason for removing an instance whose index no longer has a cell. */
 export function whyLeaves(state: ClusterState, { ordinary, suspect }: ActualSlots): MoveCause {
   const record = (ordinary ?? suspect)?.value;
   const cellId = record?.cellId ?? record?.home;

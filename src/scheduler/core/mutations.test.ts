@@ -1,4 +1,4 @@
-/** What each decision writes, applied to a store in memory and read back as the replica reads it. */
+/** Tests each decision's writes by applying them to an in-memory store and reading them back. */
 import { describe, expect, test } from 'vitest';
 import {
   buildActual,
@@ -53,7 +53,7 @@ const context = () => {
 
 function write(store: MemoryStore, mutations: readonly Mutation[]): boolean[] {
   for (const { key, value, decoded } of mutations.flatMap(({ puts }) => puts)) {
-    // Who wrote it takes it for what is read.
+    // The writer's replica uses `decoded` instead of parsing, so the two must match.
     const kind = parseKey(key)?.kind ?? 'event';
     if (decoded !== undefined) expect(decode(kind, value)).toStrictEqual({ ok: true, value: decoded });
   }
@@ -84,7 +84,7 @@ describe('a lost instance', () => {
     cells: ['a'],
   });
 
-  test('[diego 258] becomes suspect, as it was, beside a new UNCLAIMED record, in one write', () => {
+  test('[diego 258] becomes suspect and gets an UNCLAIMED replacement in one write', () => {
     const { ordinary, suspect } = slots(step(storeOf(records(lost))));
     expect(suspect).toEqual({ ...lost, presence: 'SUSPECT', updatedAt: now, modificationIndex: 1 });
     expect(ordinary).toMatchObject({
@@ -100,7 +100,7 @@ describe('a lost instance', () => {
     const { ordinary } = slots(step(storeOf(records(crashing))));
     expect(ordinary).toMatchObject({ crashCount: 2, crashReason: 'Exited with status 1' });
   });
-  test('hands nothing on after a run of more than five minutes, after which a crash counts as the first', () => {
+  test('does not pass on its crash count after running for more than five minutes', () => {
     const { ordinary } = slots(step(storeOf(records({ ...lost, crashCount: 2 })), builtAt + 5 * 60_000 + 1));
     expect(ordinary?.crashCount).toBe(0);
   });
@@ -140,13 +140,13 @@ test('[diego 261] an unclaimed replacement keeps its crash count', () => {
   expect(suspect?.cellId).toBe('lost');
 });
 
-test('[diego 121] a crashed instance is restarted with the same epoch, a larger index and its crash count', () => {
+test('[diego 121] a restart keeps the epoch and crash count, and increments the modification index', () => {
   const actual = [buildActual({ state: 'CRASHED', crashCount: 3, crashReason: 'Exited with status 1' })];
   const { ordinary } = slots(step(storeOf({ desired: [buildDesired()], actual }), builtAt + 30_000));
   expect(ordinary).toMatchObject({ state: 'UNCLAIMED', epoch: 'epoch', modificationIndex: 1, crashCount: 3 });
 });
 
-test('an instance that is to stop carries the mark and the reason', () => {
+test('retiring an instance records the reason and time', () => {
   const actual = [buildActual({ state: 'RUNNING', cellId: 'a' })];
   const { ordinary } = slots(
     step(storeOf({ desired: [buildDesired({ instances: 0 })], actual, cells: ['a'] })),
@@ -154,20 +154,20 @@ test('an instance that is to stop carries the mark and the reason', () => {
   expect(ordinary).toMatchObject({ state: 'RUNNING', retire: { reason: 'scaled to 0', since: now } });
 });
 
-test('a removed LRP and its records go, pass by pass', () => {
+test("a removed LRP's instances are deleted in one pass, and the LRP in the next", () => {
   const store = storeOf({ desired: [buildDesired({ removedAt: builtAt })], actual: [buildActual()] });
   expect(step(store).actual.size).toBe(0);
   expect(step(store).desired.size).toBe(0);
 });
 
-test('[diego 271] a decision from a state that is no longer true writes nothing', () => {
+test('[diego 271] a decision based on stale state writes nothing', () => {
   const store = storeOf({ desired: [buildDesired()] });
   const { decisions } = converge({ state: stateOf(store), scope: fullScope(), now });
   const twice = [...decisions, ...decisions].map((decision) => decisionMutation(decision, context()));
   expect(write(store, twice)).toEqual([true, false]);
 });
 
-test('a claim names the cell and an instance of its own', () => {
+test('a claim records the cell and a new instance guid', () => {
   const store = storeOf({ desired: [buildDesired()], actual: [buildActual()] });
   const record = stateOf(store).actual.get(web)?.get(0)?.ordinary;
   write(store, [claimMutation(record!, 'a' as CellId, context())]);
@@ -179,7 +179,7 @@ test('a claim names the cell and an instance of its own', () => {
   });
 });
 
-test('a refusal is put on the record and taken off by the next claim', () => {
+test('a placement error is recorded, and cleared by the next claim', () => {
   const store = storeOf({ desired: [buildDesired()], actual: [buildActual()] });
   const read = () => stateOf(store).actual.get(web)?.get(0)?.ordinary;
   const refusal = { message: 'insufficient resources: memory', cells: 1, counts: { memory: 1 } };
@@ -203,7 +203,7 @@ describe('a task', () => {
       cellId: 'lost',
     });
   });
-  test('that a lost cell did not start waits again, without a rejection', () => {
+  test('is requeued without a rejection if its cell is lost before it starts', () => {
     const store = storeOf({ tasks: [buildTask({ cellId: 'lost' })] });
     step(store);
     expect(read(store)?.value).toMatchObject({ state: 'PENDING', rejectionCount: 0 });
@@ -214,7 +214,7 @@ describe('a task', () => {
     write(store, [assignMutation(read(store)!, 'a' as CellId, now)]);
     expect(read(store)?.value).toMatchObject({ state: 'PENDING', cellId: 'a' });
   });
-  test('[diego 51] that has no place keeps the reason; only a counted refusal uses up a try', () => {
+  test('[diego 51] records its placement error, and only a counted rejection uses up an attempt', () => {
     const store = storeOf({ tasks: [buildTask()] });
     const refusal = { message: 'insufficient resources: memory', cells: 1, counts: { memory: 1 } };
     write(store, [refuseTaskMutation(read(store)!, refusal, false, now)]);

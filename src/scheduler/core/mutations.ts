@@ -45,7 +45,7 @@ import type { Decision, DecisionOf } from './decision.ts';
 
 export interface MutationContext {
   readonly now: Millis;
-  /** Draws a random name for a new record. */
+  /** Generates a random ID for a new record. */
   readonly unique: () => string;
 }
 
@@ -183,14 +183,14 @@ function withSuspect({ compare, puts }: Mutation, { value }: Versioned<ActualLrp
   };
 }
 
-/** Joins `replace` with the claim or the refusal of its new record. */
+/** Combines `replace` with the new record's claim or placement error in one write. */
 export function withReplace(mutation: Mutation, replace: DecisionOf<'replace'>, now: Millis): Mutation {
   return withConditions(withSuspect(mutation, replace.record, now), replace);
 }
 
 /**
- * The new record beside a suspect or evacuating one. It continues the crash count, unless the old instance had run for
- * long.
+ * Builds the replacement for a suspect or evacuating instance. It inherits the crash count, unless the old instance ran
+ * long enough to reset it.
  */
 export function replacement(lost: ActualLrp, now: Millis, epoch: string): ActualLrp {
   const key = { guid: lost.guid, index: lost.index, domain: lost.domain };
@@ -225,8 +225,8 @@ export function assignMutation(record: Versioned<Task>, cellId: CellId, now: Mil
 }
 
 /**
- * Notes in the record why an instance has no place.
- * @param definition the number of the definition that found none
+ * Records why an instance could not be placed.
+ * @param definition the number of the definition that could not be placed
  */
 export function refuseLrpMutation(
   record: Versioned<ActualLrp>,
@@ -237,7 +237,7 @@ export function refuseLrpMutation(
   return rewrite(record, next(failPlacement(record.value, refusal, now, definition)));
 }
 
-/** Notes in the record why a task has no place. `countRejection`: this also uses up a try. */
+/** Records why a task could not be placed. With `countRejection`, this also uses up an attempt. */
 export function refuseTaskMutation(
   record: Versioned<Task>,
   refusal: Refusal,

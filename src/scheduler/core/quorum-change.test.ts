@@ -21,7 +21,7 @@ describe('adding', () => {
   const move = (members: MemberView[], hosts: HostView[], at = now) =>
     nextMove({ change: change('add', { at }), members, hosts, now });
 
-  it('orders the host, waits while it starts and catches up, and ends when it votes', () => {
+  it('promotes the host, waits for it to start and catch up, and finishes once it is a voter', () => {
     expect(move(two, [buildHost('h3')])).toEqual({ do: 'order' });
     expect(move(two, [buildHost('h3', { serves: true })])).toEqual({ do: 'wait', why: 'it is starting' });
     expect(move([...two, buildMember('h3', { isLearner: true })], [])).toMatchObject({ do: 'wait' });
@@ -32,14 +32,14 @@ describe('adding', () => {
     });
   });
 
-  it('waits for a host that is away, and gives up in the end', () => {
+  it('waits for an offline host until the deadline', () => {
     expect(move(two, [])).toEqual({ do: 'wait', why: 'the host is offline' });
     const late = now - defaults.serverChangeDeadlineMs;
     expect(move(two, [], late)).toMatchObject({ do: 'end', isDone: false });
     expect(move([...two, buildMember('h3', { isLearner: true })], [], late)).toEqual({ do: 'remove' });
   });
 
-  it('ends at once when the host can be no server', () => {
+  it('fails immediately if the host cannot be a server', () => {
     expect(move(two, [buildHost('h3', { canServe: false })])).toMatchObject({ do: 'end', isDone: false });
   });
 
@@ -58,16 +58,16 @@ describe('removing', () => {
   const move = (members: MemberView[], more: Partial<QuorumChange> = {}) =>
     nextMove({ change: change('remove', more), members, hosts: [], now });
 
-  it('removes what the others can do without, and ends when it is gone', () => {
+  it('removes a server if quorum allows it, and finishes once it is gone', () => {
     expect(move(three)).toEqual({ do: 'remove' });
     expect(move(two)).toMatchObject({ do: 'end', isDone: true });
   });
 
-  it('hands over the lead first', () => {
+  it('transfers leadership first', () => {
     expect(move(three, { server: 'h1' })).toEqual({ do: 'handOver', to: 'h2' });
   });
 
-  it('lets a leader that nobody answers hand over: its certificate may be revoked, and the heir judges', () => {
+  it('an isolated leader tries to transfer leadership to each other server in turn', () => {
     const members = [
       buildMember('h1'),
       buildMember('h2', { isReachable: false }),
@@ -84,7 +84,7 @@ describe('removing', () => {
     expect(move([buildMember('h1')], { server: 'h1' })).toMatchObject({ do: 'wait' });
   });
 
-  it('never goes below a majority that answers, whoever asked', () => {
+  it('never removes a server if that would lose quorum, even on request', () => {
     const members = [buildMember('h1'), buildMember('h2', { isReachable: false }), buildMember('h3')];
     expect(move(members)).toEqual({
       do: 'wait',
@@ -95,7 +95,7 @@ describe('removing', () => {
     expect(move([buildMember('h3')])).toMatchObject({ do: 'wait' });
   });
 
-  it('lets a server stay that came back before it was replaced', () => {
+  it('cancels an automatic removal if the server responds again', () => {
     expect(move(three, { by: 'automatic' })).toEqual({
       do: 'end',
       isDone: false,
@@ -103,7 +103,7 @@ describe('removing', () => {
     });
   });
 
-  it('keeps out what an operator removed, and not what was replaced', () => {
+  it('excludes a manually removed server from promotion, but not a replaced one', () => {
     const outcome = { isDone: true, outcome: 'gone' };
     expect(endedChange(emptyQuorum, change('remove'), outcome, now).passedOver).toEqual({
       h3: { why: 'removed by alice' },
@@ -113,7 +113,7 @@ describe('removing', () => {
   });
 });
 
-/** Hosts that come and go under a cluster that does what it is told, as etcd and agents would. */
+/** Simulates etcd and the agents applying membership changes while hosts go up and down. */
 class World {
   readonly up = new Map<string, boolean>();
   readonly serving = new Set<string>(['h1']);
@@ -138,7 +138,7 @@ class World {
     return this.voters.filter(({ server }) => this.isUp(server)).length >= majorityOf(this.voters.length);
   }
 
-  /** One look of the leader; without a majority there is none. */
+  /** Runs one leader check. Does nothing without quorum. */
   look(): void {
     this.now += 2_000;
     if (!this.hasMajority) return;
@@ -182,11 +182,11 @@ class World {
   }
 }
 
-describe('a cluster under losses', () => {
+describe('a cluster with random host failures', () => {
   const names = ['h1', 'h2', 'h3', 'h4', 'h5', 'h6'];
   const strike = fc.record({ host: fc.constantFrom(...names), looks: fc.integer({ min: 1, max: 400 }) });
 
-  it('keeps its majority, changes one server at a time, and comes to three servers that answer', () => {
+  it('keeps quorum, changes one server at a time and settles on three voters', () => {
     fc.assert(
       fc.property(fc.array(strike, { maxLength: 25 }), (strikes) => {
         const world = new World(names);
@@ -208,7 +208,7 @@ describe('a cluster under losses', () => {
     );
   });
 
-  it('replaces a server that stays away, with three that answer at the end', () => {
+  it('replaces a server that stays offline', () => {
     const world = new World(names);
     for (let i = 0; i < 50; i++) world.look();
     expect(world.voters.length).toBe(3);

@@ -1,4 +1,4 @@
-/** The next step of a change of the servers. Every step may be repeated, so a new leader simply continues. */
+/** Decides the next step of a server membership change. Every step is idempotent, so a new leader can resume it. */
 import { defaults } from '../../model/defaults.ts';
 import type { Millis } from '../../model/ids.ts';
 import { automatic, type Quorum, type QuorumChange, withoutVoter } from '../../model/quorum.ts';
@@ -29,7 +29,7 @@ export function nextMove(input: ChangeInput): ChangeMove {
   return isLate && failure !== undefined && move.do !== 'end' ? failed(failure) : move;
 }
 
-/** The record with what its change waits for. */
+/** Records what the current change is waiting for. */
 export function withReason(record: Quorum, move: ChangeMove, failure: string | undefined): Quorum {
   const text = move.do === 'wait' ? move.why : failure;
   return text === undefined ? record : { ...record, next: { text } };
@@ -75,13 +75,13 @@ function removeMove({ change, members, now }: ChangeInput): ChangeMove {
   return isSafe ? { do: 'remove' } : { do: 'wait', why };
 }
 
-/** How long the leader waits before it asks the next server to lead. It is longer than one call to etcd. */
+/** Delay before trying the next leadership candidate. Longer than one etcd call. */
 const heirTurnMs = 10_000;
 
 /**
- * A server that must go first gives the lead to another one, which then judges whether the removal is safe. It cannot
- * judge that itself: if its certificate was revoked, the other members refuse it, and it sees nobody. It leads, so a
- * majority follows it. If nobody answers it, it therefore tries the others in turn.
+ * A leader that is being removed transfers leadership first, and its successor decides whether the removal is safe. If
+ * its certificate was revoked it cannot reach any member, although a quorum still follows it, so it tries each one in
+ * turn.
  */
 function handOverMove(others: readonly MemberView[], now: Millis): ChangeMove {
   const seen = others.find(({ isReachable }) => isReachable);
@@ -107,7 +107,8 @@ export function endedChange(
 }
 
 /**
- * A host that failed is not tried again at once. A server that an operator removed stays out until somebody adds it.
+ * A host that failed to join is not retried immediately. A manually removed server stays excluded until it is added
+ * again.
  */
 function passedOverAfter(
   { kind, server, by }: QuorumChange,

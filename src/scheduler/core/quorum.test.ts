@@ -15,18 +15,18 @@ const plan = (given: Partial<QuorumInput>): Quorum =>
 describe('growth', () => {
   const serving = buildHost('h1', { serves: true });
 
-  it('takes the first capable host when two are there, so that it ends at three', () => {
+  it('promotes the first eligible host once two are available to reach three servers', () => {
     const { change } = plan({ hosts: [serving, buildHost('h2'), buildHost('h3')] });
     expect(change).toMatchObject({ kind: 'add', server: 'h2', by: 'automatic', reason: 'server 2 of 3' });
   });
 
-  it('takes none while only one is there: two servers survive no loss', () => {
+  it('promotes none if only one host is available, because two servers tolerate no failure', () => {
     const planned = plan({ hosts: [serving, buildHost('h2')] });
     expect(planned.change).toBeUndefined();
     expect(planned.next).toEqual({ text: '1 of 3 servers: waiting for 2 more hosts that can be a server' });
   });
 
-  it('takes the one that makes the number odd again', () => {
+  it('promotes a host to make the server count odd again', () => {
     const { change } = plan({
       members: [buildMember('h1'), buildMember('h2')],
       hosts: [serving, buildHost('h3')],
@@ -34,7 +34,7 @@ describe('growth', () => {
     expect(change).toMatchObject({ kind: 'add', server: 'h3' });
   });
 
-  it('waits after a restore for the servers that there were, and says until when', () => {
+  it('waits for the former servers after a restore, and reports the deadline', () => {
     const hosts = [serving, buildHost('h4'), buildHost('h5')];
     const record = quorumAwaiting(['h2', 'h3'], now);
     const until = now + serversRejoinMs;
@@ -58,13 +58,13 @@ describe('growth', () => {
     expect(plan({ hosts, record, now: until }).change).toMatchObject({ kind: 'add', server: 'h4' });
   });
 
-  it('takes former servers at once when they are back as cells', () => {
+  it('promotes former servers immediately when they rejoin as cells', () => {
     const hosts = ['h4', 'h5', 'h3', 'h2'].map((name) => buildHost(name));
     const { change } = plan({ hosts: [serving, ...hosts], record: quorumAwaiting(['h2', 'h3'], now) });
     expect(change).toMatchObject({ kind: 'add', server: 'h2' });
   });
 
-  it('stops at what is wanted', () => {
+  it('stops at the desired server count', () => {
     const three = [buildMember('h1'), buildMember('h2'), buildMember('h3')];
     expect(plan({ members: three, hosts: [buildHost('h4'), buildHost('h5')] }).change).toBeUndefined();
     const five = plan({
@@ -78,7 +78,7 @@ describe('growth', () => {
     ).toBe(undefined);
   });
 
-  it('says when, while the hosts are new', () => {
+  it('reports the promotion time while new hosts are settling', () => {
     const planned = plan({ hosts: [buildHost('h2'), buildHost('h3', { seenSince: now - 1 })] });
     expect(planned.change).toBeUndefined();
     expect(planned.next).toEqual({ text: 'h2 becomes a server', at: now - 1 + defaults.serverSettleMs });
@@ -88,11 +88,11 @@ describe('growth', () => {
     ['cannot be a server', { canServe: false }],
     ['is one already, and joins', { serves: true }],
     ['is cordoned', { isCordoned: true }],
-  ] as const)('leaves out a host that %s', (_why, more) => {
+  ] as const)('skips a host that %s', (_why, more) => {
     expect(plan({ hosts: [buildHost('h2', more), buildHost('h3')] }).change).toBeUndefined();
   });
 
-  it('leaves out a host that was passed over, until that is over', () => {
+  it('skips an excluded host until the exclusion expires', () => {
     const passedOver = { h2: { until: now + 1, why: 'it could not be added' } };
     const hosts = [buildHost('h2'), buildHost('h3')];
     expect(plan({ hosts, record: { ...emptyQuorum, passedOver } }).change).toBeUndefined();
@@ -118,7 +118,7 @@ describe('growth', () => {
     expect(off).toEqual(emptyQuorum);
   });
 
-  it('waits for a learner, whoever brought it', () => {
+  it('waits for any learner to finish joining', () => {
     const members = [buildMember('h1'), buildMember('h2', { isLearner: true })];
     const planned = plan({ members, hosts: [buildHost('h3'), buildHost('h4')] });
     expect(planned.change).toBeUndefined();
@@ -135,7 +135,7 @@ describe('growth', () => {
 describe('replacement', () => {
   const members = [buildMember('h1'), buildMember('h2'), silent('h3')];
 
-  it('says who replaces whom, and when, as soon as a server is silent', () => {
+  it('announces the replacement and its time as soon as a server is unresponsive', () => {
     const planned = plan({ members, hosts: [buildHost('h4')] });
     expect(planned).toMatchObject({
       silentSince: { h3: now },
@@ -144,7 +144,7 @@ describe('replacement', () => {
     expect(planned.change).toBeUndefined();
   });
 
-  it('removes it after ten minutes, and not before', () => {
+  it('removes the server after ten minutes, and not before', () => {
     const record = { ...emptyQuorum, silentSince: { h3: now - 10 * minute + 1 } };
     expect(plan({ members, hosts: [buildHost('h4')], record }).change).toBeUndefined();
     const { change } = plan({ members, hosts: [buildHost('h4')], record, now: now + 1 });
@@ -155,7 +155,7 @@ describe('replacement', () => {
     });
   });
 
-  it('begins the wait anew when it answered in between', () => {
+  it('restarts the timer if the server responds in between', () => {
     const record = { ...emptyQuorum, silentSince: { h3: now - 9 * minute } };
     const answered = plan({ members: [buildMember('h1'), buildMember('h2'), buildMember('h3')], record });
     expect(answered.silentSince).toEqual({});
@@ -163,14 +163,14 @@ describe('replacement', () => {
     expect(again.change).toBeUndefined();
   });
 
-  it('keeps it when no host can replace it, and says so', () => {
+  it('keeps the server if no host can replace it, and reports why', () => {
     const record = { ...emptyQuorum, silentSince: { h3: now - 60 * minute } };
     const planned = plan({ members, record });
     expect(planned.change).toBeUndefined();
     expect(planned.next).toEqual({ text: 'h3 is unresponsive, and no other host can become a server' });
   });
 
-  it('removes one too many without anybody in its place', () => {
+  it('removes an unresponsive surplus server without a replacement', () => {
     const record = { ...emptyQuorum, silentSince: { h4: now - 60 * minute } };
     const four = [buildMember('h1'), buildMember('h2'), buildMember('h3'), silent('h4')];
     expect(plan({ members: four, record }).change).toMatchObject({ kind: 'remove', server: 'h4' });
@@ -184,14 +184,14 @@ describe('replacement', () => {
     expect(after(minute).next).toMatchObject({ at: now + 9 * minute });
   });
 
-  it('removes a learner that never came', () => {
+  it('removes a learner that never started', () => {
     const learner = buildMember('h4', { isLearner: true, isReachable: false });
     const record = { ...emptyQuorum, silentSince: { h4: now - 10 * minute } };
     const { change } = plan({ members: [buildMember('h1'), learner], record });
     expect(change).toMatchObject({ kind: 'remove', server: 'h4' });
   });
 
-  it('does nothing without a majority', () => {
+  it('does nothing without quorum', () => {
     const record = { ...emptyQuorum, silentSince: { h2: now - 60 * minute, h3: now - 60 * minute } };
     const planned = plan({
       members: [buildMember('h1'), silent('h2'), silent('h3')],
@@ -202,7 +202,7 @@ describe('replacement', () => {
     expect(planned.next).toBeUndefined();
   });
 
-  it('takes the longest silent of two first', () => {
+  it('replaces the longest unresponsive server first', () => {
     const five = [buildMember('h1'), buildMember('h2'), buildMember('h3'), silent('h4'), silent('h5')];
     const record = { ...emptyQuorum, silentSince: { h4: now - 11 * minute, h5: now - 12 * minute } };
     const wanted = { ...settings, wantedServers: 5 } as const;
@@ -213,7 +213,7 @@ describe('replacement', () => {
 });
 
 describe('in a mesh', () => {
-  /** @param trips the direct paths, such as `{ 'h1 h2': 5 }` */
+  /** @param trips round-trip times of the direct paths, such as `{ 'h1 h2': 5 }` */
   const meshOf = (endpoints: string, trips: Record<string, number>): QuorumInput['mesh'] => ({
     hasEndpoint: (host) => endpoints.includes(host),
     directMs: (a, b) => trips[[a, b].sort().join(' ')],
@@ -228,7 +228,7 @@ describe('in a mesh', () => {
     ['one that has a partner', meshOf('h1', { 'h1 h2': 5, 'h1 h3': 5, 'h1 h4': 5, 'h3 h4': 5 }), 'h3'],
     ['none when each two need a relay', meshOf('h1', { 'h1 h2': 5, 'h1 h3': 5, 'h1 h4': 5 }), undefined],
     ['none that reaches the server through a relay', meshOf('h1', { 'h1 h2': 5, 'h2 h3': 5 }), undefined],
-  ])('takes %s', (_what, mesh, server) => {
+  ])('promotes %s', (_what, mesh, server) => {
     expect(plan({ hosts, mesh }).change?.server).toBe(server);
   });
 

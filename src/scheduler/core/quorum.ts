@@ -1,9 +1,10 @@
 /**
- * Which server to add or remove next, and when. The leader asks every two seconds and takes one step at a time.
+ * Decides which server to add or remove next, and when. The leader checks every two seconds and makes one change at a
+ * time.
  *
- * It removes a lost server before it adds a new one. This is as safe, because 2 of 2 and 2 of 3 survive the same
- * losses, and etcd adds no member while one is down. It always grows to an odd number, because an even number survives
- * no more than the odd number below it.
+ * A lost server is removed before its replacement is added. This is equally safe, because 2 of 2 and 2 of 3 tolerate
+ * the same failures, and etcd rejects new members while one is down. Growth always targets an odd number, because an
+ * even number adds no fault tolerance.
  */
 import type { BrainSettings } from '../../model/cell-spec.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -21,13 +22,13 @@ export interface MemberView {
   /** Its name. A learner that never started has only its peer URL. */
   readonly server: string;
   readonly isLearner: boolean;
-  /** Its etcd answers the leader. */
+  /** Whether its etcd responds to the leader. */
   readonly isReachable: boolean;
-  /** It leads Raft. */
+  /** Whether it is the Raft leader. */
   readonly leads: boolean;
 }
 
-/** A host that is present. */
+/** An online host. */
 export interface HostView {
   readonly name: string;
   readonly zone: string;
@@ -51,7 +52,7 @@ export interface QuorumInput {
   readonly hosts: readonly HostView[];
   readonly record: Quorum;
   readonly settings: QuorumSettings;
-  /** Absent: the cluster has no mesh. */
+  /** Unset if the cluster has no mesh. */
   readonly mesh?: MeshLinks | undefined;
   readonly now: Millis;
 }
@@ -69,7 +70,7 @@ interface Wait {
   readonly at?: undefined;
 }
 
-/** The new record: which servers are silent, what comes next, and the change that begins now, if any. */
+/** Returns the updated record: unresponsive servers, the next action, and any change that starts now. */
 export function planQuorum(given: QuorumInput): Quorum {
   const { now } = given;
   const silentSince = silentNow(given);
@@ -85,7 +86,7 @@ export function planQuorum(given: QuorumInput): Quorum {
   return { ...kept, change: { ...step.change, at: now, by: automatic } };
 }
 
-/** A server that answers once is no longer silent. Its time then starts again. */
+/** A single response resets a server's unresponsive timer. */
 function silentNow({ members, record, now }: QuorumInput): Quorum['silentSince'] {
   const silent = members.filter(({ isReachable }) => !isReachable);
   return Object.fromEntries(silent.map(({ server }) => [server, record.silentSince[server] ?? now]));
@@ -106,7 +107,7 @@ function nextStep(input: QuorumInput): Step | Wait | undefined {
   const { silentSince } = input.record;
   const voters = input.members.filter(({ isLearner }) => !isLearner);
   const reachable = voters.filter(({ isReachable }) => isReachable).length;
-  // Without a majority nothing can be written. Whoever gets here anyway has an old list.
+  // Nothing can be written without quorum, so this member list must be stale.
   if (reachable < majorityOf(voters.length)) return undefined;
 
   const learner = input.members.find(({ isLearner }) => isLearner);
@@ -116,10 +117,10 @@ function nextStep(input: QuorumInput): Step | Wait | undefined {
   return aboutGrowth(voters, input);
 }
 
-/** A new member is silent until its etcd has started. */
+/** A new member is unresponsive until its etcd has started. */
 const learnerStartMs = 30_000;
 
-/** Servers join one at a time. The leader waits for one that is joining, and gives up when it is silent. */
+/** Servers join one at a time, so wait for the learner, or remove it if it stays unresponsive. */
 function aboutLearner(
   { server }: MemberView,
   { record, now, settings: { serverReplaceAfterMs } }: QuorumInput,
@@ -206,7 +207,7 @@ function aboutGrowth(voters: readonly MemberView[], input: QuorumInput): Step | 
   };
 }
 
-/** Former servers may join again at once. Other hosts must wait until nobody waits for the former ones. */
+/** Former servers can rejoin immediately. Other hosts are only promoted once the wait for them has ended. */
 function heirs(
   input: QuorumInput,
   missing: number,
@@ -222,8 +223,8 @@ function heirs(
 const nearMs = 20;
 
 /**
- * The best host first: one with an endpoint, from the zone with the fewest servers, near the servers, and then the one
- * whose agent has run the longest. In a mesh it needs a direct path to each server that answers.
+ * Ranks hosts by having an endpoint, fewest servers in their zone, latency to the servers, then agent uptime. In a
+ * mesh, a host needs a direct path to every responsive server.
  */
 function candidates({ hosts, members, record, mesh }: QuorumInput): HostView[] {
   const servers = new Set(members.map(({ server }) => server));

@@ -1,16 +1,13 @@
-/**
- * Measures how uneven the cells are; rebalance.ts has the definition. To ask what a move would gain costs the same in a
- * small and a large cluster.
- */
+/** Measures how unevenly cells are loaded, as defined in rebalance.ts. Evaluating a move takes constant time. */
 import type { AuctionCell, LrpWork } from '../../model/auction.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 
-/** What a move would change. Below 0 is better, except for `gap`. */
+/** The effect of a move. Negative is better, except for `gap`. */
 export interface Gain {
   readonly unevenness: number;
   /** Change in pairs of instances of the LRP that share a cell or a zone. */
   readonly pairs: number;
-  /** How much emptier the target is now than the source would be, as a part of capacity. */
+  /** How much emptier the target is now than the source would be, as a fraction of capacity. */
   readonly gap: number;
 }
 
@@ -20,7 +17,7 @@ export interface Balance {
   move(work: LrpWork, from: CellId, to: CellId): void;
   /** Usable cells, the fullest first. */
   fullest(): CellId[];
-  /** LRPs whose instances share more cells or zones than they must. */
+  /** LRPs whose instances share cells or zones more than necessary. */
   stacked(): ProcessGuid[];
   /** Usable cells with the LRP. Those in its fullest zone come first, then those with most instances. */
   deepest(guid: ProcessGuid): CellId[];

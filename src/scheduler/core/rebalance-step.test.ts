@@ -1,4 +1,4 @@
-/** A rebalance step by step, on a state that the brain's own decisions are applied to. */
+/** Tests a rebalance step by step, applying the brain's real decisions to the state. */
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildState, builtAt } from '../../../test/kit/builders.ts';
 import { type ActualLrp, start } from '../../model/actual-lrp.ts';
@@ -18,7 +18,7 @@ import { fullScope } from './scope.ts';
 const web = 'web' as ProcessGuid;
 const count = 8;
 
-/** All instances on c1, and the request that all of them be on c2. */
+/** Builds a state with all instances on c1, and a rebalance that moves them to c2. */
 function world(): MutableState {
   const moves = Array.from({ length: count }, (_, index) => ({
     guid: web,
@@ -52,7 +52,7 @@ function write(state: MutableState, { puts, deletes = [] }: Mutation): void {
 let drawn = 0;
 const context = (now: number) => ({ now, unique: () => `u${drawn++}` });
 
-/** Decides until nothing is left to decide. */
+/** Applies decisions until the state settles. */
 function decide(state: MutableState, now = builtAt): string[] {
   const kinds: string[] = [];
   for (let round = 0; round < 20; round++) {
@@ -72,7 +72,7 @@ const moving = (state: MutableState): number[] =>
 const put = (state: MutableState, key: string, lrp: ActualLrp): void =>
   write(state, { compare: [], puts: [{ key, value: encode('actual', lrp) }] });
 
-/** The replacement runs on the cell, and the old instance has stopped once it is told to. */
+/** Starts the replacement on the cell, and stops the old instance once it is retired. */
 function finish(state: MutableState, index: number, cellId = 'c2' as CellId): void {
   const record = slotsOf(state, index).ordinary;
   if (record === undefined) throw new Error('nothing replaces it');
@@ -89,7 +89,7 @@ function finish(state: MutableState, index: number, cellId = 'c2' as CellId): vo
   write(state, { compare: [], puts: [], deletes: [actualKey(web, index, 'evacuating')] });
 }
 
-test('a few at a time, each gone only when its replacement runs, until all are over', () => {
+test('moves a few instances at a time, stopping each only after its replacement runs', () => {
   const state = world();
   expect(decide(state)).toEqual(Array(movingMax).fill('evacuate'));
   expect(moving(state)).toEqual([0, 1, 2, 3, 4]);
@@ -112,7 +112,7 @@ test('the replacement goes to the target of the move', () => {
   expect(towardsTarget(state, { ...work, index: 7 }).home).toBeUndefined();
 });
 
-test('nothing moves to what has become the last resort of its LRP since it was asked for', () => {
+test('drops moves to a cell that has since become a last resort for the LRP', () => {
   const state = world();
   const crashes = Array.from({ length: defaults.faultyCellCrashes }, () => {
     return { cellId: 'c2' as CellId, at: builtAt };
@@ -122,7 +122,7 @@ test('nothing moves to what has become the last resort of its LRP since it was a
   expect(state.rebalance).toBeUndefined();
 });
 
-describe('given up, the old instance stays and the rest goes on', () => {
+describe('a failed move keeps the old instance, and the other moves continue', () => {
   const refusal = { message: 'insufficient resources', cells: 3, counts: {} };
   test.each<[string, number, (state: MutableState) => void]>([
     [
@@ -170,7 +170,7 @@ test.each<[string, (state: MutableState) => void]>([
   expect(state.rebalance?.value.moves.some(({ index }) => index === 0) ?? false).toBe(false);
 });
 
-test('a record that cannot be read stops nothing that is under way', () => {
+test('an unreadable rebalance record leaves moves in progress untouched', () => {
   const state = world();
   decide(state);
   write(state, { compare: [], puts: [{ key: rebalanceKey, value: '{' }] });
@@ -178,7 +178,7 @@ test('a record that cannot be read stops nothing that is under way', () => {
   expect(moving(state)).toHaveLength(movingMax);
 });
 
-test('a rebalance that is taken back leaves everything where it runs', () => {
+test('cancelling a rebalance leaves all instances where they are', () => {
   const state = world();
   decide(state);
   write(state, { compare: [], puts: [], deletes: [rebalanceKey] });

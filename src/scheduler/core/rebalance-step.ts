@@ -1,6 +1,6 @@
 /**
- * Carries out a rebalance: which moves begin now, and which have ended. A move drains one instance: the old one runs
- * until its replacement runs on the target. How far a move is follows from the records alone.
+ * Executes a rebalance by starting moves and removing finished ones. Each move evacuates one instance, which runs until
+ * its replacement is running on the target. Progress is derived from stored records alone.
  */
 
 import type { LrpWork } from '../../model/auction.ts';
@@ -52,7 +52,7 @@ function stageOf(state: ClusterState, move: RequestedMove, now: Millis): Stage {
   return mayBegin(state, slots, move, now) ? 'waits' : 'over';
 }
 
-/** The replacement has no place, crashed or is not ready in time. Then the old instance stays. */
+/** Whether the replacement cannot be placed, crashed or timed out. If so, the old instance stays. */
 function hasFailed(state: ClusterState, { ordinary }: ActualSlots, now: Millis): boolean {
   if (ordinary === undefined) return false;
   const progress = progressOf(state, ordinary.value);
@@ -67,7 +67,7 @@ function mayBegin(state: ClusterState, slots: ActualSlots, move: RequestedMove, 
   if (desired === undefined || lrp?.state !== 'RUNNING' || lrp.retire !== undefined) return false;
   if (lrp.instanceGuid !== move.instanceGuid || move.index >= wantedInstances(desired)) return false;
   if (slots.suspect !== undefined || slots.evacuating !== undefined) return false;
-  // The drain moves it anyway, to any cell with room.
+  // The drain will move it anyway, to any cell with capacity.
   const isDrained = state.cellSpecs.get(move.from)?.value.drain !== undefined;
   const isLastResort = faultyCellsOf(state, move.guid, now).has(move.to);
   return isOpen(state, move.to) && !isDrained && !isLastResort && state.cells.has(move.from);

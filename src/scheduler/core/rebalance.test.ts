@@ -1,4 +1,7 @@
-/** Rebalancing: by table, and over generated clusters that every move is better and nothing is broken. */
+/**
+ * Tests rebalance planning with fixed examples, and checks on generated clusters that every move is a valid
+ * improvement.
+ */
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildState, builtAt } from '../../../test/kit/builders.ts';
 import { crowd, shuffledCrowd } from '../../../test/kit/scheduler/plan-world.ts';
@@ -50,7 +53,7 @@ describe('moves', () => {
     expect(rebalance(state, 100, builtAt).moves).toHaveLength(1);
   });
 
-  test('apart what lies together, zones first', () => {
+  test('colocated instances apart, across zones first', () => {
     const state = buildState({
       desired: [buildDesired({ instances: 3 })],
       actual: [running(0, 'a1'), running(1, 'a1'), running(2, 'a2')],
@@ -70,7 +73,7 @@ describe('moves', () => {
   });
 });
 
-test('nothing moves onto a cell where its LRP crashed again and again, until that is over', () => {
+test('avoids a cell where the LRP keeps crashing, until the crashes expire', () => {
   const crashes = Array.from({ length: defaults.faultyCellCrashes }, () => {
     return { cellId: 'c2' as CellId, at: builtAt };
   });
@@ -134,32 +137,35 @@ test.each([
 });
 
 describe('over generated clusters', () => {
-  test.each(Array.from({ length: 60 }, (_, index) => index + 1))('every move is better, seed %i', (seed) => {
-    const state = crowd(seed);
-    const { moves, before, after } = rebalance(state, 100, builtAt);
-    let cells = cellsById(auctionCells(state));
-    let unevenness = createBalance(auctionCells(state)).unevenness();
-    expect(unevenness).toBeCloseTo(before);
-    for (const move of moves) {
-      const next = moved(state, cells, move);
-      const better = createBalance([...next.values()]).unevenness();
-      expect(better).toBeLessThan(unevenness);
-      expect(zoneCounts(next, move).at(-1)).toBeLessThanOrEqual(zoneCounts(cells, move).at(-1) ?? 0);
-      for (const { capacity, used } of next.values()) {
-        const before = cells.get(move.to);
-        if (before !== undefined && next.get(move.to)?.used === used) {
-          expect(used.memoryMb).toBeLessThanOrEqual(capacity.memoryMb);
-          expect(used.containers).toBeLessThanOrEqual(capacity.containers);
+  test.each(Array.from({ length: 60 }, (_, index) => index + 1))(
+    'every move improves the balance: seed %i',
+    (seed) => {
+      const state = crowd(seed);
+      const { moves, before, after } = rebalance(state, 100, builtAt);
+      let cells = cellsById(auctionCells(state));
+      let unevenness = createBalance(auctionCells(state)).unevenness();
+      expect(unevenness).toBeCloseTo(before);
+      for (const move of moves) {
+        const next = moved(state, cells, move);
+        const better = createBalance([...next.values()]).unevenness();
+        expect(better).toBeLessThan(unevenness);
+        expect(zoneCounts(next, move).at(-1)).toBeLessThanOrEqual(zoneCounts(cells, move).at(-1) ?? 0);
+        for (const { capacity, used } of next.values()) {
+          const before = cells.get(move.to);
+          if (before !== undefined && next.get(move.to)?.used === used) {
+            expect(used.memoryMb).toBeLessThanOrEqual(capacity.memoryMb);
+            expect(used.containers).toBeLessThanOrEqual(capacity.containers);
+          }
         }
+        cells = next;
+        unevenness = better;
       }
-      cells = next;
-      unevenness = better;
-    }
-    expect(unevenness).toBeCloseTo(after);
-    const names = moves.map(({ guid, index }) => `${guid}/${index}`);
-    expect(new Set(names).size).toBe(names.length);
-    expect(rebalance(shuffledCrowd(seed, 4), 100, builtAt)).toEqual({ moves, before, after });
-  });
+      expect(unevenness).toBeCloseTo(after);
+      const names = moves.map(({ guid, index }) => `${guid}/${index}`);
+      expect(new Set(names).size).toBe(names.length);
+      expect(rebalance(shuffledCrowd(seed, 4), 100, builtAt)).toEqual({ moves, before, after });
+    },
+  );
 });
 
 type Cells = Map<AuctionCell['cellId'], AuctionCell>;

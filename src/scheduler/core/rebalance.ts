@@ -1,9 +1,9 @@
 /**
- * Which instances to move so that the cells are evenly used. Every move lowers the unevenness, keeps all placement
- * rules, and never puts more instances of an LRP into one zone or onto one cell.
+ * Chooses instances to move so that cells are evenly loaded. Every move reduces unevenness, obeys all placement rules
+ * and never worsens an LRP's spread over zones or cells.
  *
- * The unevenness is the standard deviation of the cells' used memory, divided by its mean, plus a part for instances of
- * one LRP that share a cell or a zone without need. 0 is perfectly even.
+ * Unevenness is the coefficient of variation of the cells' memory usage, plus a penalty for instances that needlessly
+ * share a cell or zone. 0 is perfectly even.
  */
 
 import { allAtOnce } from '../../base/core/steps.ts';
@@ -40,12 +40,14 @@ export interface Rebalance {
   readonly after: number;
 }
 
-/** A move that only evens out memory must leave the target this much emptier than the source, as a part of capacity. */
+/**
+ * A move that only balances memory needs the target to be this much emptier than the source, as a fraction of capacity.
+ */
 const memoryGap = 0.05;
 /** How many of the fullest cells are tried in one pass, and how many LRPs of each. */
 const sourcesMax = 16;
 const candidatesMax = 16;
-/** How many cells all tries together may look at. This limits the time. */
+/** Total cell evaluations across all attempts, which bounds the running time. */
 const workMax = 1_000_000;
 
 interface Search {
@@ -63,7 +65,7 @@ export function rebalance(state: ClusterState, maxMoves: number, now: Millis): R
   return allAtOnce(rebalanceSteps(state, maxMoves, now));
 }
 
-/** The same in short steps. Each record is read as it is at that moment. */
+/** Like `rebalance`, but yields periodically, so records are read at different moments. */
 export function* rebalanceSteps(
   state: ClusterState,
   maxMoves: number,
@@ -90,7 +92,7 @@ export function* rebalanceSteps(
   return { moves: search.moves, before, after: balance.unevenness() };
 }
 
-/** Reads a cell when it is first asked for, because most cells are never tried. */
+/** Reads each cell lazily, because most are never tried. */
 function movableBy(state: ClusterState, heed: (work: LrpWork) => LrpWork): Search['movable'] {
   const followed = new Set<ProcessGuid>();
   for (const { value } of state.desired.values()) {
@@ -113,7 +115,7 @@ function movableBy(state: ClusterState, heed: (work: LrpWork) => LrpWork): Searc
   };
 }
 
-/** Only a running instance that is bound to no place may move. An instance that others must be with stays. */
+/** Only running instances that are not tied to their cell can move. Targets of `sameCellAs` also stay. */
 function movableWork(state: ClusterState, ref: ActualRef): LrpWork | undefined {
   const work = wantedWork(state, ref);
   const slots = state.actual.get(ref.guid)?.get(ref.index);
@@ -125,7 +127,7 @@ function movableWork(state: ClusterState, ref: ActualRef): LrpWork | undefined {
 const exhausted = (search: Search): boolean =>
   search.moves.length >= search.maxMoves || search.triesLeft <= 0;
 
-/** Spreads LRPs whose instances share cells or zones without need. */
+/** Spreads out LRPs whose instances needlessly share cells or zones. */
 function* unstack(search: Search): Generator<void, void> {
   for (const guid of search.balance.stacked()) {
     let moved = true;
@@ -162,7 +164,7 @@ function largest({ movable }: Search, cellId: CellId): Trial[] {
     .map(([guid]) => ({ cellId, guid }));
 }
 
-/** Makes the first of these moves that is possible. False: none is. */
+/** Makes the first feasible move. Returns false if there is none. */
 function* firstMove(
   search: Search,
   trials: readonly Trial[],
@@ -177,7 +179,7 @@ function* firstMove(
 
 const memoryOf = (work: LrpWork | undefined): number => work?.resources.memoryMb ?? 0;
 
-/** Moves one instance to the best cell that helps enough. False: there is none. */
+/** Moves one instance to the best cell that gives enough gain. Returns false if there is none. */
 function tryMove(search: Search, from: CellId, guid: ProcessGuid, enough: (gain: Gain) => boolean): boolean {
   const { cells, balance, movable, options, moves } = search;
   const candidates = movable(from).get(guid);
@@ -185,7 +187,7 @@ function tryMove(search: Search, from: CellId, guid: ProcessGuid, enough: (gain:
   const source = cells.get(from);
   if (work === undefined || candidates === undefined || source === undefined || exhausted(search))
     return false;
-  // The instance came after the cell was read.
+  // The instance was placed after the cell was read.
   if (!source.instancesByProcess.has(guid)) return false;
 
   search.triesLeft -= 1;
@@ -220,7 +222,7 @@ function tryMove(search: Search, from: CellId, guid: ProcessGuid, enough: (gain:
   return true;
 }
 
-/** An LRP that is spread by a label moves only between cells with the same value. The measure does not know labels. */
+/** An LRP spread by a label only moves between cells with the same value, because the measure ignores labels. */
 function sharesLabel({ rules: { spreadBy } }: LrpWork, from: AuctionCell, to: AuctionCell): boolean {
   return spreadBy === undefined || from.labels[spreadBy] === to.labels[spreadBy];
 }

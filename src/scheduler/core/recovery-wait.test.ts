@@ -1,4 +1,4 @@
-/** A cluster comes back on new hosts, with the real brain on a virtual clock. */
+/** Tests recovery onto new hosts, with the real brain on a virtual clock. */
 import { expect, test } from 'vitest';
 import { buildActual, buildDesired, buildTask, builtAt } from '../../../test/kit/builders.ts';
 import { buildVolume, mountOf, volumePlay } from '../../../test/kit/volumes/volume-play.ts';
@@ -45,7 +45,7 @@ async function begin() {
   return { ...play, states, start, fill, task: () => [...play.state.tasks.values()][0]?.value };
 }
 
-test('nothing is placed until the hosts and images are there, and a task loses no try', async () => {
+test('places nothing until the hosts and images are ready, without using up task attempts', async () => {
   const { states, refusal, start, task, clock } = await begin();
   await clock.advance(10 * 60_000);
   expect([...states('other'), ...states('agent')]).toEqual(Array(4).fill('UNCLAIMED'));
@@ -56,7 +56,7 @@ test('nothing is placed until the hosts and images are there, and a task loses n
   expect(task()?.cellId).toBeDefined();
 });
 
-test('a service waits until its database runs, also behind a migration that has completed', async () => {
+test('a service waits for its database, even through a completed migration', async () => {
   const { states, refusal, start, fill, work } = await begin();
   await start();
   expect(refusal('db')?.cause?.code).toBe('volume-held');
@@ -67,7 +67,7 @@ test('a service waits until its database runs, also behind a migration that has 
   expect([states('db'), states('migrate'), states('web')]).toEqual([['RUNNING'], ['COMPLETED'], ['CLAIMED']]);
 });
 
-test('a database that keeps crashing holds up nobody', async () => {
+test('a crash-looping database does not block its dependents', async () => {
   const { states, start, set, clock } = await begin();
   await start();
   const crashed = buildActual({ guid: 'db', state: 'CRASHED', crashCount: 9, since: clock.now() });
@@ -75,7 +75,7 @@ test('a database that keeps crashing holds up nobody', async () => {
   expect(states('web')).toEqual(['CLAIMED']);
 });
 
-test('an instance that somebody replaces does not wait', async () => {
+test('a manually replaced instance does not wait for its dependencies', async () => {
   const { states, start, set } = await begin();
   await start();
   await set(actualKey('web' as ProcessGuid, 0), undefined);

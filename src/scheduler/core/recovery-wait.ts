@@ -1,4 +1,4 @@
-/** Why work must wait while the cluster comes back on new hosts. */
+/** Explains why a workload must wait while the cluster is recovered onto new hosts. */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { instanceName } from '../../model/ids.ts';
 import type { Storage } from '../../model/storage.ts';

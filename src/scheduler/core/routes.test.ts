@@ -48,7 +48,7 @@ const moving = (ports?: (typeof openPort)[]): MutableState =>
 const revisionOf = (state: MutableState, slot: 'ordinary' | 'evacuating'): number =>
   state.actual.get(web)?.get(0)?.[slot]?.revision ?? 0;
 
-test('the old instance stays until all hosts know the new one, and until they have forgotten the old one', () => {
+test('the old instance runs until all hosts route to the new one and have dropped the old one', () => {
   const state = moving();
   const known = revisionOf(state, 'ordinary');
   expect(step(state, known - 1)).toEqual([]);
@@ -58,19 +58,19 @@ test('the old instance stays until all hosts know the new one, and until they ha
   expect(step(state, turnedAway)).toEqual(['retire']);
 });
 
-test('while it waits for the hosts, it looks again soon', () => {
+test('polls again shortly while waiting for the hosts', () => {
   const { due } = converge({ state: moving(), scope: fullScope(), now, routes: 0 });
   expect(due.map(({ at }) => at)).toEqual([now + defaults.routesPollMs]);
 });
 
-test('clients that know its host port still get time to turn away', () => {
+test('still allows a grace period for clients that use its host port', () => {
   const state = moving([openPort]);
   expect(step(state, Number.MAX_SAFE_INTEGER)).toEqual(['turnAway']);
   expect(step(state, Number.MAX_SAFE_INTEGER)).toEqual([]);
   expect(step(state, Number.MAX_SAFE_INTEGER, now + defaults.turnAwayMs)).toEqual(['retire']);
 });
 
-test('fewer instances: the surplus one leaves in the same order', () => {
+test('scaling down also removes an instance from routing before stopping it', () => {
   const state = buildState({
     desired: [buildDesired({ instances: 1 })],
     actual: [runs(0, 'c1'), runs(1, 'c2')],
@@ -83,7 +83,7 @@ test('fewer instances: the surplus one leaves in the same order', () => {
   expect(state.actual.get(web)?.get(1)?.ordinary?.key).toBe(actualKey(web, 1));
 });
 
-test('without service addresses on any host, nothing waits for them', () => {
+test('does not wait for routing if no host has service addresses', () => {
   const state = buildState({
     desired: [buildDesired({ instances: 0 })],
     actual: [runs(0, 'c1')],

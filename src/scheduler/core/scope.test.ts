@@ -4,7 +4,7 @@ import type { ProcessGuid } from '../../model/ids.ts';
 import { Touches } from '../../store/core/touches.ts';
 import { emptyScope, markTouched } from './scope.ts';
 
-test('a mass of changes ends in a look at everything, and the marks stop growing', () => {
+test('switches to a full pass after many changes, and stops adding marks', () => {
   const scope = emptyScope();
   const state = buildState({});
   const change = (from: number, count: number): void => {

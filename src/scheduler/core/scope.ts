@@ -1,6 +1,6 @@
 /**
- * Which LRPs, tasks and cells the brain must look at in its next pass. So a pass costs only as much as what changed.
- * When in doubt, something is marked: a needless look costs only time.
+ * Tracks the LRPs, tasks and cells that the brain must check in its next pass, so that its cost is proportional to what
+ * changed. When in doubt, mark: a redundant check only costs time.
  */
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { firstStartsBeside } from '../../store/core/recovery.ts';
@@ -13,7 +13,7 @@ import { neighbourNames } from './every-cell.ts';
 export const wholeLrp = -1;
 
 export interface Scope {
-  /** Look at everything, whatever the other fields say. */
+  /** Check everything, regardless of the other fields. */
   all: boolean;
   readonly lrps: Map<ProcessGuid, ReadonlySet<number>>;
   readonly tasks: Set<TaskGuid>;
@@ -64,13 +64,13 @@ export function markTouched(scope: Scope, touched: Touched, state: ClusterState)
   if (state.everyCellLrps.size > 0) markEveryCell(scope, touched, state);
 }
 
-/** With so many marks, a look at everything costs less than more marks. */
+/** Whether there are so many marks that a full pass is cheaper. */
 const isMost = ({ lrps }: Scope, { desired }: ClusterState): boolean =>
   lrps.size > Math.max(10_000, desired.size / 4);
 
 /**
- * Marks LRPs that run on every cell when other cells may fit them: cells or neighbours changed, or a drain came further.
- * One index is enough, because the brain compares the cells whenever it looks at such an LRP.
+ * Marks `everyCell` LRPs whose eligible cells may have changed, because of a cell, an affinity target or a drain. One
+ * index is enough, because the brain recomputes the cells whenever it checks such an LRP.
  */
 function markEveryCell(scope: Scope, { cells, lrps }: Touched, state: ClusterState): void {
   for (const guid of state.everyCellLrps) {

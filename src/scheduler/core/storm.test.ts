@@ -21,7 +21,7 @@ import { nextRoster, pausedCells, stormEvents } from './storm.ts';
 
 const now = builtAt + 100_000;
 
-/** `a: 5` was lost 5 s after the records were made; `b: undefined` is there. All of zone z unless `b@y`. */
+/** `a: 5` means lost 5 s after `builtAt`, and `b: undefined` means online. The zone is z unless given, as in `b@y`. */
 function roster(members: Readonly<Record<string, number | undefined>>): Roster {
   const cells = Object.entries(members).map(([name, lostS]) => {
     const [cellId = '', zone = 'z'] = name.split('@');
@@ -53,10 +53,10 @@ describe('a storm', () => {
     ['two zones, two each', { a: 0, b: 0, 'c@y': 0, 'd@y': 0, e: there }, []],
   ])('%s', (_name, members, expected) => expect(paused(members)).toEqual(expected));
 
-  test('is over when enough return', () => {
+  test('ends when enough cells reconnect', () => {
     expect(paused({ a: 1, b: 2, c: there, d: there })).toEqual([]);
   });
-  test('says which zone and of how many', () => {
+  test("reports its zone and that zone's cell count", () => {
     expect(stormsOf(roster({ a: 1, b: 2, c: 3, d: there }))).toEqual([
       { zone: 'z', lost: ['a', 'b', 'c'], ofCells: 4 },
     ]);
@@ -75,7 +75,7 @@ describe('the roster', () => {
     expect(next({ roster: first })).toEqual({ a: { zone: 'default', tags: ['db', 'ssd'], lostAt: now } });
     expect(next({ roster: first, cells: ['a'] })).toEqual({ a: { zone: 'default' } });
   });
-  test('takes up who joins, and is left alone when nothing changed', () => {
+  test('adds a new cell, and is not rewritten if nothing changed', () => {
     expect(next({ cells: [cell('a')] })).toEqual({ a: { zone: 'z' } });
     expect(next({ cells: [cell('a')], roster: roster({ a: there }) })).toBeUndefined();
   });
@@ -88,7 +88,7 @@ describe('the roster', () => {
       a: { zone: 'y' },
     });
   });
-  test('goes on for a lease when the first of a storm returns: the others are about to', () => {
+  test('keeps a storm active for one lease after its first cell reconnects', () => {
     const lostAt = builtAt + 5_000;
     const away = roster({ a: 5, b: 5, c: 5, d: there });
     const cells = [cell('a'), cell('d')];
@@ -102,14 +102,14 @@ describe('the roster', () => {
     expect(after.cells['a' as CellId]).toEqual({ zone: 'z' });
     expect([...pausedCells(after)]).toEqual([]);
   });
-  test('a cell that returned from a storm and is lost again is lost from then on', () => {
+  test('resets the loss time of a cell that is lost again after a storm', () => {
     const again = rosterSchema.parse({
       v: 1,
       cells: { a: { zone: 'z', lostAt: builtAt, backAt: builtAt + 1 } },
     });
     expect(next({ roster: again })).toEqual({ a: { zone: 'z', lostAt: now } });
   });
-  test('does not count who left drained, but who left while it still held something', () => {
+  test('treats a drained cell as lost only if it still had workloads', () => {
     const records = { roster: roster({ a: there }), specs: [buildDrained('a')] };
     const off = nextRoster(buildState(records), now) as Roster;
     expect(off.cells).toEqual({ a: { zone: 'z', settled: true } });
@@ -119,7 +119,7 @@ describe('the roster', () => {
     const holds = { ...records, actual: [buildActual({ state: 'RUNNING', cellId: 'a' })] };
     expect(next(holds)).toEqual({ a: { zone: 'z', lostAt: now } });
   });
-  test('settles a loss after a minute, but never one of a storm', () => {
+  test('settles a loss after a minute, unless it is part of a storm', () => {
     const lostAt = builtAt + 5_000;
     const later = lostAt + defaults.stormWindowMs;
     expect(next({ roster: roster({ a: 5 }) }, later)).toBeUndefined();
@@ -138,13 +138,13 @@ describe('the roster', () => {
     expect(next({ roster: known, actual: left }, lostAt + defaults.lostCellKeptMs + 1)).toBeUndefined();
     expect(next({ roster: known, cells: [cell('a')] })).toEqual({ a: { zone: 'z' } });
   });
-  test('a settled loss is no part of a storm, however few are left', () => {
+  test('never includes settled losses in a storm', () => {
     const cells = Object.fromEntries(
       ['a', 'b', 'c'].map((id) => [id, { zone: 'z', lostAt: builtAt, settled: true }]),
     );
     expect(stormsOf(rosterSchema.parse({ v: 1, cells }))).toEqual([]);
   });
-  test('gives cells time to find a restored store, from when a brain first looks', () => {
+  test("gives cells time to reconnect after a restore, starting at the brain's first check", () => {
     const lostAt = builtAt - 3_600_000;
     const away = { zone: 'z', lostAt, awaitedSince: 0 };
     const restored = rosterSchema.parse({ v: 1, cells: { a: away, b: away, c: away, d: away, e: away } });
@@ -161,7 +161,7 @@ describe('the roster', () => {
     expect(after.cells['d' as CellId]).toEqual({ ...waits, settled: true });
     expect([...pausedCells(after)]).toEqual([]);
   });
-  test('replaces no whole cluster that has not found a restored store', () => {
+  test('needs confirmation to replace instances if most cells never reconnect after a restore', () => {
     const waits = { zone: 'z', lostAt: builtAt, awaitedSince: builtAt };
     const restored = rosterSchema.parse({
       v: 1,
@@ -174,14 +174,14 @@ describe('the roster', () => {
     const confirmed = nextRoster(buildState({ roster: restored, cells, settings }), now) as Roster;
     expect([...pausedCells(confirmed)]).toEqual([]);
   });
-  test('writes off what is lost while an operator confirms losses', () => {
+  test("settles losses while an operator's confirmation is in effect", () => {
     const settings = brainSettingsSchema.parse({ v: 1, stormConfirmedUntil: now + 1 });
     const records = { roster: roster({ a: 5, b: 5, c: 5, d: there }), cells: [cell('d')], settings };
     const off = { zone: 'z', lostAt: builtAt + 5_000, settled: true };
     expect(next(records)).toEqual({ a: off, b: off, c: off, d: { zone: 'z' } });
     expect(next(records, now + 1)).toBeUndefined();
   });
-  test('tells the journal when a storm begins and when it is over', () => {
+  test('logs when a storm begins, grows and ends', () => {
     const calm = roster({ a: there, b: there, c: there });
     const storm = roster({ a: 1, b: 1, c: 1 });
     const told = (before: Roster, after: Roster) =>
@@ -239,7 +239,7 @@ describe('while a storm lasts', () => {
     expect(run({ ...inStorm, desired: [], tasks })).toEqual([]);
     expect(run({ ...inStorm, roster: roster({}), desired: [], tasks })).toEqual(['failTask']);
   });
-  test('afterwards the replacement is made', () => {
+  test('replacements resume once it ends', () => {
     expect(run({ ...inStorm, roster: roster({}), actual: [suspect] })).toEqual(['create']);
   });
 });

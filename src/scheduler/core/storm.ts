@@ -88,7 +88,7 @@ function there(
   return isSame ? member : traits;
 }
 
-/** What is remembered of a cell when it is lost. */
+/** The cell properties that are retained after it is lost. */
 type Traits = Pick<RosterMember, 'zone' | 'tags'>;
 
 function traitsOf({ zone, requiredTags, optionalTags }: CellPresence): Traits {
@@ -107,7 +107,7 @@ function lost(state: ClusterState, cellId: CellId, member: RosterMember, now: Mi
   return awaitedSince === 0 ? { ...member, awaitedSince: now } : member;
 }
 
-/** Whether the cell had enough time: for other cells of a storm to be lost too or, after a restore, to connect. */
+/** Whether the wait for a lost cell is over: the storm window has passed, or the grace period after a restore. */
 function hasWaited(member: RosterMember, now: Millis): boolean {
   if (member.awaitedSince === undefined) return isOlder(member, defaults.stormWindowMs, now);
   return !hasTimeToReturn(member, now);

@@ -10,7 +10,7 @@ const cycle: readonly EventType[] = ['instance.placed', 'instance.running', 'ins
 const idOf = ({ at, subject, type }: ClusterEvent): string =>
   `${String(at).padStart(13, '0')} ${subject} ${type}`;
 
-/** As the leader does: it thins now and then, and a full event log loses its oldest events. */
+/** Simulates the leader: thins the log periodically, and drops the oldest events when it is full. */
 function kept(all: readonly ClusterEvent[]): ClusterEvent[] {
   let events = new Map<string, ClusterEvent>();
   for (let from = 0; from < all.length; from += 900) {
@@ -30,7 +30,7 @@ const loop = (count: number): ClusterEvent[] =>
     event(cycle[n % 3] as EventType, 1_000 + n * 1_000, 'web/0', 'x', 'a'),
   );
 
-test('six hours of a crash loop push out nothing else, and each dropped event lies in a noted gap', () => {
+test('a six-hour crash loop evicts no other events, and each dropped event is covered by a gap marker', () => {
   const others = [event('lrp.changed', 1, 'web', 'update'), event('instance.crashed', 2, 'db/0', 'once')];
   const all = [...others, ...loop(21_600)];
   const left = new Set(kept(all));
@@ -46,7 +46,7 @@ test('six hours of a crash loop push out nothing else, and each dropped event li
   expect(new Set(hours).size).toBe(7);
 });
 
-test('the runs of a frequent job go, but not the one that failed, and not what a person did', () => {
+test("drops a frequent job's successful runs, but keeps failures and user actions", () => {
   const runs = Array.from({ length: 9_500 }, (_, n) =>
     event(
       'task.completed',
@@ -62,9 +62,9 @@ test('the runs of a frequent job go, but not the one that failed, and not what a
   expect(left.find(({ type }) => type === 'events.dropped')?.subject).toBe('ping');
 });
 
-test('a journal with room loses nothing', () => expect(kept(loop(8_999))).toHaveLength(8_999));
+test('drops nothing below the threshold', () => expect(kept(loop(8_999))).toHaveLength(8_999));
 
-test('no event of the audit goes, whatever its type', () => {
+test('never drops audit events, whatever their type', () => {
   const asked = eventTypes.flatMap((type) =>
     loop(20).map((one) => ({ ...one, type, subject: 'job', actor: 'ann' })),
   );

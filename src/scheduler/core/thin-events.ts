@@ -1,6 +1,6 @@
 /**
- * A full event log drops its oldest events. A crash loop or a frequent job would so push a whole night out of it. Before
- * that happens, their repeated events go, and one event says which period is not complete.
+ * A full event log drops its oldest events, so a crash loop or frequent job could evict a whole night's history. Their
+ * repeated events are dropped first, and replaced with a marker for the incomplete period.
  */
 import { defaults } from '../../model/defaults.ts';
 import type { ClusterEvent, EventType } from '../../model/event.ts';
@@ -24,19 +24,19 @@ const repeating: ReadonlySet<EventType> = new Set([
 ]);
 
 const hourMs = 3_600_000;
-/** Of each kind of event in an hour, so many first ones stay, and the last one. */
+/** For each kind of event in an hour, keep this many of the first, plus the last. */
 const firstKept = 3;
-/** Alerts and `skep status` read the newest events. */
+/** Recent events are never dropped, because alerts and `skep status` read them. */
 const freshMs = 300_000;
-/** Fewer are not worth a gap. */
+/** Dropping fewer events is not worth a gap marker. */
 const droppedMin = 10;
 
 type Entry = readonly [id: string, event: ClusterEvent];
 
 export interface Thinning {
-  /** Write it before the events go. */
+  /** The gap marker. Write it before deleting the events. */
   readonly note: ClusterEvent;
-  /** Ids of events, with the earlier notes that `note` replaces. */
+  /** IDs of the events to delete, including earlier markers that `note` replaces. */
   readonly dropped: readonly string[];
 }
 
@@ -61,13 +61,13 @@ export function thinEvents(events: ReadonlyMap<string, ClusterEvent>, now: Milli
   return thinnings;
 }
 
-/** An event with an actor belongs to the audit, and stays. */
+/** Events with an actor are part of the audit trail, and are kept. */
 const mayGo = ({ type, actor }: ClusterEvent): boolean =>
   type === 'events.dropped' || (repeating.has(type) && actor === undefined);
 
 const isNote = ([, { type }]: Entry): boolean => type === 'events.dropped';
 
-/** The oldest first. */
+/** Returns the droppable events, oldest first. */
 function spareOf(entries: readonly Entry[]): Entry[] {
   const kinds = Map.groupBy(
     entries.filter((entry) => !isNote(entry)),

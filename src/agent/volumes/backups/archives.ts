@@ -1,4 +1,4 @@
-/** Exports a volume as a tar, and fills a new set from one. */
+/** Exports a volume as a tar archive, and imports an archive into a new copy. */
 
 import { PassThrough } from 'node:stream';
 import { framePacker } from '../../../api/cells/stream-frames.ts';

@@ -1,4 +1,4 @@
-/** Writes an image of this cell into the target of the cluster, and loads it from there. */
+/** Backs up one of this cell's images to the cluster's backup target, and restores it from there. */
 
 import type { AskOf } from '../../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../../base/core/errors.ts';

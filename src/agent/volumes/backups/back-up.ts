@@ -1,4 +1,4 @@
-/** Makes one backup of each of some volumes whose home this cell is. All of them hold the same moment. */
+/** Backs up a group of this cell's volumes at a single point in time. */
 
 import type { BackupPart as Ask, Made } from '../../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../../base/core/errors.ts';
@@ -14,7 +14,7 @@ import type { OpenRepository } from './ports.ts';
 import { VolumeReader } from './volume-reader.ts';
 import type { HomeVolume, Work } from './work.ts';
 
-/** Undefined: there is no repository. */
+/** Returns undefined if the repository does not exist. */
 export const snapshotsIfAny = (repository: OpenRepository): Promise<Snapshot[] | undefined> =>
   repository.snapshots().catch((error: unknown) => {
     if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
@@ -27,7 +27,7 @@ export interface OpenPart {
   readonly repository: OpenRepository;
 }
 
-/** Backs up all parts, or throws. The answers have the order of the parts. */
+/** Backs up all parts, or throws. The results are in the order of `parts`. */
 export async function backUp(work: Work, parts: readonly OpenPart[], pauseLimitMs: number): Promise<Made[]> {
   const readers: VolumeReader[] = [];
   for (const part of parts) readers.push(await openReader(work, part));
@@ -68,14 +68,14 @@ async function openReader(work: Work, { ask, repository }: OpenPart): Promise<Vo
   return new VolumeReader(work, repository, ask, known ?? []);
 }
 
-/** Each restic needs 60 MB and more. */
+/** Each restic process needs at least 60 MB. */
 const readersAtOnce = 4;
 
 /** Reads all volumes as they were at one moment: from copies, or else in place. Returns how long the pause took. */
 async function readTogether(work: Work, readers: readonly VolumeReader[], limitMs: number): Promise<number> {
   const volumes = readers.map(({ ask }) => ask.volume);
   const turns = limit(readersAtOnce);
-  // No restic may still run when the pause ends, or when the next pass begins.
+  // Wait for every restic process, so that none is still running when the pause ends or the next pass starts.
   const each = async (read: (reader: VolumeReader, place: number) => Promise<void>): Promise<void> => {
     const ends = await Promise.allSettled(
       readers.map((reader, place) => turns.run(() => read(reader, place), work.signal)),
@@ -103,7 +103,7 @@ async function readTogether(work: Work, readers: readonly VolumeReader[], limitM
   return pausedMs;
 }
 
-/** Ignores a lack of room or of rsync, because a backup in place needs neither. */
+/** Ignores insufficient disk space or a missing rsync, because an in-place backup needs neither. */
 function unlessHostLacks(error: unknown): undefined {
   if (error instanceof SkepError && ['InsufficientResources', 'InvalidConfig'].includes(error.code))
     return undefined;

@@ -13,9 +13,9 @@ export interface CommandResults extends Pick<Made, 'afterFailure' | 'dumpFailure
 }
 
 /**
- * Reads between the two commands. The second one runs after every failure too, because it may have to undo the first.
+ * Runs `read` between the two commands. `--after` runs even on failure, because it may have to undo `--before`.
  *
- * If a pipeline fails before the backup, the files are still read, and the backup is partial.
+ * If a `--before` pipeline fails, the files are still read and the backup is partial.
  */
 export async function betweenCommands<T>(
   work: Work,

@@ -5,7 +5,7 @@ import { SkepError } from '../../../base/core/errors.ts';
 import { strictShellArgs } from '../../../model/pipeline.ts';
 import type { Runtime } from '../../runtime.ts';
 
-/** The command has the id of its volume in this variable. So the watchdog finds one that an agent has left. */
+/** Set to the volume's ID in the command's environment, so that the watchdog can find an orphaned command. */
 export const backupVariable = 'SKEP_BACKUP_OF';
 export const deadlineMs = 3_600_000;
 const outputMaxChars = 4_096;

@@ -1,4 +1,4 @@
-/** Copies volumes on their own disk, for a rehearsal. All of them hold the same moment. */
+/** Makes local copies of volumes at a single point in time, for a rehearsal. */
 
 import type { AskOf, Copied, Measured } from '../../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../../base/core/errors.ts';
@@ -23,7 +23,7 @@ export async function measure({ cell, signal }: Work, { volumes }: AskOf<'measur
   return { sets, freeBytes, totalBytes };
 }
 
-/** Copies the volumes into new sets. Those stay incomplete, so the cell deletes them by itself if nobody asks for them again. */
+/** The new copies stay marked as incomplete, so the cell deletes them automatically if they are never claimed. */
 export async function copyVolumes(work: Work, ask: Ask): Promise<Copied> {
   const { volumes } = work.cell;
   const clonable: Copy[] = [];
@@ -42,13 +42,13 @@ export async function copyVolumes(work: Work, ask: Ask): Promise<Copied> {
       }),
     );
   return await attempt(clonable).catch((error: unknown) => {
-    // To clone a file with very many fragments takes longer than the last pass of a copy.
+    // Fall back to copying, because cloning a heavily fragmented file takes longer than a copy's final pass.
     if (clonable.length > 0 && error instanceof SkepError && error.code === 'Timeout') return attempt([]);
     throw error;
   });
 }
 
-/** Checks the room, and copies. Returns how long the pause took. */
+/** Checks free space, then copies. Returns the duration of the pause. */
 async function copyInPasses(work: Work, ask: Ask, snapshots: readonly Copy[]): Promise<number> {
   const { cell, signal } = work;
   const copies = ask.copies.map((copy) => ({

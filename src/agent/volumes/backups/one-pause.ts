@@ -1,4 +1,7 @@
-/** Gets volumes as they were at one moment. Passes beside the running containers leave little for their pause. */
+/**
+ * Captures volumes at a single point in time. Most data is copied while the containers run, which keeps their pause
+ * short.
+ */
 
 import { secondsText } from '../../../api/volumes/standby.ts';
 import { SkepError } from '../../../base/core/errors.ts';
@@ -13,13 +16,13 @@ import { type HomeVolume, type Work, withScratch } from './work.ts';
 
 export interface SetCopy {
   readonly volume: HomeVolume;
-  /** A set that was just begun. */
+  /** The ID of the newly created destination copy. */
   readonly to: string;
-  /** It shares its blocks with the volume. */
+  /** Whether the copy shares its blocks with the volume. */
   readonly isSnapshot: boolean;
 }
 
-/** Copies the volumes, and returns what each one held in the pause. Undefined: the pause has reached its limit. */
+/** Copies the volumes and returns their listings as of the pause, or undefined if the pause reached its limit. */
 export async function copyInOnePause(
   work: Work,
   copies: readonly SetCopy[],
@@ -50,8 +53,8 @@ export async function copyInOnePause(
 }
 
 /**
- * Copies the volumes in one pause, and removes the copies afterwards. `use` gets their directories, in the same order.
- * Undefined: the pause has reached its limit.
+ * Copies the volumes in one pause, passes their directories to `use` in order, then deletes the copies. Returns
+ * undefined if the pause reached its limit.
  */
 export function withCopies<T>(
   work: Work,
@@ -72,7 +75,7 @@ export function withCopies<T>(
   });
 }
 
-/** Runs `use` while the containers are paused. Undefined: the pause has reached its limit. */
+/** Runs `use` while the containers are paused. Returns undefined if the pause reached its limit. */
 async function inPause<T>(
   { cell, signal, failedPausesMs }: Work,
   volumes: readonly HomeVolume[],
@@ -95,12 +98,15 @@ async function inPause<T>(
 export interface Passes<T> {
   /** Copies while the containers run. */
   live(): Promise<void>;
-  /** Does what the last pass needs and what can be done before the pause. */
+  /** Does any work for the final pass that can happen before the pause. */
   prepare(): Promise<void>;
   paused(signal: AbortSignal): Promise<T>;
 }
 
-/** Runs live passes, and then one in a pause. Only that one is whole. It tries twice to fit into the limit. */
+/**
+ * Runs live passes, then a final pass during a pause, which is the only consistent one. Makes two attempts to stay
+ * within the limit.
+ */
 export async function inPasses<T>(
   work: Work,
   volumes: readonly HomeVolume[],
@@ -119,7 +125,7 @@ export async function inPasses<T>(
   for (let tries = 0; tries < 2; tries++) {
     passMs = await timedPass();
     if (passMs > limitMs / 2) passMs = await timedPass();
-    // A pause of nobody has no limit.
+    // The limit does not apply if there are no containers to pause.
     if (cannotFit(passMs, limitMs) && (await work.cell.volumes.isInUse(ids, work.signal))) continue;
     await passes.prepare();
     work.report('pausing containers to back up the most recent changes');

@@ -20,9 +20,12 @@ export interface FileTree {
 
 export interface PassOptions {
   readonly notes: Notes;
-  /** Files that look as they did in this snapshot are not read. Absent: all are read. */
+  /** Files unchanged since this snapshot are skipped. If undefined, all files are read. */
   readonly parent: string | undefined;
-  /** `live`: files may vanish. `copy`: the directory is a fresh copy from this time, so only times and sizes compare. */
+  /**
+   * `live`: files may vanish. `copy`: the directory is a fresh copy made at this time, so only timestamps and sizes are
+   * compared.
+   */
   readonly of: 'live' | 'paused' | { readonly copy: number };
   onProgress(percent: number): void;
   readonly signal: AbortSignal;
@@ -34,7 +37,7 @@ export interface Pass {
   readonly addedBytes: number;
 }
 
-/** A call throws `ResourceNotFound` when there is no repository, and `Timeout` when the target is silent for too long. */
+/** Calls throw `ResourceNotFound` if the repository does not exist, and `Timeout` if the target stops responding. */
 export interface OpenRepository {
   /** Whether the target is on this host. */
   isLocal(): Promise<boolean>;
@@ -42,14 +45,14 @@ export interface OpenRepository {
   create(): Promise<void>;
   /** Writes an unfinished snapshot of the directory. */
   pass(folder: string, options: PassOptions): Promise<Pass>;
-  /** Makes a backup of it. Its id changes. */
+  /** Marks the pass's snapshot as a finished backup, which changes its ID. */
   finish(pass: Pass): Promise<void>;
   forget(ids: readonly string[]): Promise<void>;
   /** Deletes data that no snapshot needs. */
   prune(): Promise<void>;
   /** Checks the structure, and reads a part of the data. */
   check(percent: number): Promise<void>;
-  /** Fills an empty directory, and reads it again. Throws unless it then holds what the backup does. */
+  /** Restores into an empty directory and verifies it. Throws if it does not match the backup. */
   restore(id: string, folder: string): Promise<void>;
   tree(id: string): FileTree;
 }
@@ -60,26 +63,29 @@ export interface Repositories {
 }
 
 /**
- * A write through a shared mapping changes the times of a file only if its page was clean. So a file that was written
- * after one flush may change unseen until the next, and each pass reads again what was written since the flush of the last.
+ * A write through a shared mapping only updates a file's timestamps if the page was clean, so a file can change
+ * unnoticed between flushes. Each pass therefore rereads files written since the previous pass's flush.
  */
 export interface VolumeFiles {
-  /** Writes all dirty pages to the disk. Returns the time before it. */
+  /** Flushes all dirty pages to disk. Returns the time just before the flush. */
   flush(folder: string, signal: AbortSignal): Promise<number>;
-  /** Renews the change time of the files that were written since then, so that restic reads them. */
+  /** Updates the ctime of files written after `since`, so that restic rereads them. */
   markWritten(folder: string, since: number, signal: AbortSignal): Promise<void>;
   /** Some of the symbolic links whose targets are not valid UTF-8. */
   oddLinks(folder: string, signal: AbortSignal): Promise<string[]>;
-  /** Programs may write meanwhile. */
+  /** Counts entries and disk usage. Safe while programs are writing. */
   count(folder: string, signal: AbortSignal): Promise<Pick<Totals, 'entries' | 'diskBytes'>>;
   tree(folder: string, signal: AbortSignal): FileTree;
   /** Writes the directory as a tar. */
   pack(folder: string, write: (chunk: Uint8Array) => Promise<void>, signal: AbortSignal): Promise<void>;
-  /** Fills an empty directory from a tar or tar.gz, and reads it again. Throws when the archive is damaged, or a file differs. */
+  /**
+   * Extracts a tar or tar.gz into an empty directory and verifies it. Throws if the archive is damaged or a file
+   * differs.
+   */
   unpack(folder: string, archive: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
   /**
-   * Adds the ids of the remapped root to all owners, unless the directory comes from a host with `userns-remap`. Nobody
-   * else may use it meanwhile.
+   * Offsets all owners by the remapped root's IDs, unless the directory came from a host with `userns-remap`. Requires
+   * exclusive access.
    */
   shiftOwners(folder: string, root: Owner, signal: AbortSignal): Promise<void>;
 }
@@ -87,7 +93,7 @@ export interface VolumeFiles {
 export interface BackupTools {
   readonly repositories: Repositories;
   readonly files: VolumeFiles;
-  /** Absent: this cell backs no images up. */
+  /** Unset if this cell cannot back up images. */
   readonly images?: {
     readonly engine: Pick<ImageEngine, 'pack' | 'unpack'>;
     readonly repositories: FileRepositories;

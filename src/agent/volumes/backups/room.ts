@@ -17,7 +17,7 @@ export async function requireRoom({ cell }: Work, bytes: number): Promise<void> 
   });
 }
 
-/** Ends `fill` when the disk is nearly full. Nobody knows how large an archive is, and tar would go on. */
+/** Aborts `fill` when the disk is nearly full, because an archive's size is unknown and tar would keep writing. */
 export async function whileThereIsRoom(
   { cell, signal }: Work,
   what: 'the archive' | 'the copy',

@@ -1,4 +1,4 @@
-/** Serves the asks about backups, exports and imports. Work on one repository runs one job at a time. */
+/** Handles backup, export and import requests. Each repository runs one job at a time. */
 
 import { packFrame } from '../../../api/cells/stream-frames.ts';
 import {
@@ -31,10 +31,10 @@ import { requireRoom } from './room.ts';
 import { checkRepository, tidyRepository } from './tidy.ts';
 import { type BackupCell, fillSet, type Work } from './work.ts';
 
-/** Why the files in a directory may have wrong owners on this host. */
+/** Explains why the files in a directory may have the wrong owners on this host. */
 type DoubtOwners = (path: string) => Promise<string | undefined>;
 
-/** These send their data themselves, instead of a JSON answer. */
+/** These actions stream their data instead of returning JSON. */
 const streamingActions: readonly BackupAsk['action'][] = ['export', 'exportCopy', 'download'];
 
 export class BackupService implements StreamService<BackupAsk> {
@@ -43,7 +43,9 @@ export class BackupService implements StreamService<BackupAsk> {
   readonly #imageFiles: ImageFiles | undefined;
   readonly #doubtOwners: DoubtOwners | undefined;
   readonly #turns = new Map<string, Limit>();
-  /** A listing takes no lock and needs no turn. But each restic takes a second and 60 MB to check the password. */
+  /**
+   * Listings need no lock, but are limited because each restic process takes a second and 60 MB to check the password.
+   */
   readonly #listings = limit(2);
   readonly #downloads = limit(4);
 
@@ -70,17 +72,17 @@ export class BackupService implements StreamService<BackupAsk> {
       if (!streamingActions.includes(ask.action)) await sendData(socket, answer ?? {});
       await sendControl(socket, { kind: 'exit' });
     } catch (error) {
-      // An agent that stops leaves without a word, so the server asks the next one.
+      // Report no error during shutdown, so the server retries with the next agent.
       if (!this.#cell.signal.aborted) throw error;
     } finally {
       over.abort();
     }
   }
 
-  /** Sends what the cell is doing, at each change and as a heartbeat. Returns the function that sets it. */
+  /** Sends the cell's progress on each change and as a heartbeat. Returns a function that updates it. */
   #reportProgress(socket: Socket, until: AbortSignal): Work['report'] {
     let doing = 'queued';
-    // A socket that has closed also aborts the work, so a failed report needs no answer.
+    // A closed socket also aborts the work, so send errors can be ignored.
     const send = () => socket.send(packFrame('stderr', Buffer.from(doing))).catch(() => undefined);
     void (async () => {
       while (await pause(this.#cell.clock, heartbeatMs, until)) await send();
@@ -147,7 +149,10 @@ export class BackupService implements StreamService<BackupAsk> {
     return inAll(asks, opening, () => backUp(work, parts, pauseLimitMs));
   }
 
-  /** Completes a set, unless it must be whole and is not. The cell deletes an incomplete set by itself. */
+  /**
+   * Marks a copy as complete, unless `mustBeWhole` is set and data is missing. The cell deletes incomplete copies
+   * automatically.
+   */
   async #completeSet({ cell, signal }: Work, ask: AskOf<'completeSet'>) {
     const { folders } = cell.volumes;
     const lacks = await this.#lackedBy(ask);
@@ -155,7 +160,7 @@ export class BackupService implements StreamService<BackupAsk> {
     return { lacks, owners: await this.#doubtOwners?.(folders.pathOf(ask.set.id)) };
   }
 
-  /** Names the `VOLUME`s of the image that a set lacks, because its data is from before they joined the volume. */
+  /** Lists the image `VOLUME`s that a copy lacks because it predates their move into the volume. */
   async #lackedBy({
     set: { id, volumeId },
     joined = [],
@@ -214,7 +219,7 @@ async function fetchBackup(
   });
 }
 
-/** Keeps the disk busy while restic downloads and verifies, so that little is left for the final flush. */
+/** Flushes periodically while restic downloads and verifies, to keep the final flush short. */
 async function flushUntil({ cell, files, signal }: Work, until: AbortSignal): Promise<void> {
   while (await pause(cell.clock, 1_000, until)) await files.flush(cell.volumes.folders.root, signal);
 }

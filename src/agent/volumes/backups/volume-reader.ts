@@ -1,4 +1,4 @@
-/** The passes of restic over one volume, for one backup. */
+/** Runs the restic passes over one volume during a backup. */
 
 import type { BackupPart } from '../../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../../base/core/errors.ts';
@@ -20,16 +20,16 @@ export class VolumeReader {
   readonly #work: Work;
   readonly #known: readonly Snapshot[];
   readonly #folder: string;
-  /** The last snapshot that was read from a copy. There restic can compare only sizes and mtimes. */
+  /** The last snapshot read from a copy, where restic can compare only sizes and mtimes. */
   readonly #ofCopy: Snapshot | undefined;
-  /** The last one that was read in place. */
+  /** The last snapshot read from the volume itself. */
   #parent: Pick<Snapshot, 'id' | 'syncedAt'> | undefined;
   #syncedAt = 0;
   #addedBytes = 0;
-  /** The pass during which nothing wrote. */
+  /** The consistent pass, made without concurrent writes. */
   #whole: Pass | undefined;
 
-  /** @param known what the repository holds */
+  /** @param known the snapshots already in the repository */
   constructor(work: Work, repository: OpenRepository, ask: BackupPart, known: readonly Snapshot[]) {
     const { data } = ask.volume;
     this.repository = repository;
@@ -85,7 +85,7 @@ export class VolumeReader {
     this.#whole = await this.#pass(this.#folder, { of: 'paused', parent: this.#parent?.id, signal });
   }
 
-  /** Makes a backup of the whole pass. */
+  /** Turns the consistent pass into a backup. */
   async finish(): Promise<Backup & { addedBytes: number }> {
     if (this.#whole === undefined)
       throw new SkepError('Internal', 'could not read the volume in a consistent state');

@@ -1,4 +1,4 @@
-/** What all work on backups, exports and imports gets. */
+/** The shared context for backup, export and import jobs. */
 
 import { randomName } from '../../../base/core/rng.ts';
 import type { CellContext } from '../../cell-context.ts';
@@ -16,11 +16,11 @@ export type BackupCell = Pick<
 
 export interface Work extends BackupTools {
   readonly cell: BackupCell;
-  /** Aborts when nobody waits for the answer any more. */
+  /** Aborts when the caller stops waiting for the result. */
   readonly signal: AbortSignal;
-  /** How long each pause took that reached its limit. */
+  /** The duration of each pause that hit its time limit. */
   readonly failedPausesMs: number[];
-  /** Says what the cell is doing now. */
+  /** Reports the current step. */
   report(text: string): void;
 }
 
@@ -28,7 +28,7 @@ export interface HomeVolume extends Omit<SetNames, 'volumeId'> {
   readonly data: string;
 }
 
-/** Begins a set and fills it. If that fails, the set is removed. */
+/** Creates and populates a volume copy. Removes it on failure. */
 export function fillSet<T>({ cell }: Work, set: SetNames, fill: (folder: string) => Promise<T>): Promise<T> {
   const { folders } = cell.volumes;
   return cell.volumes.using(set.id, async () => {
@@ -42,11 +42,11 @@ export function fillSet<T>({ cell }: Work, set: SetNames, fill: (folder: string)
   });
 }
 
-/** Tries to remove a set. The cell later deletes an incomplete one that stays. */
+/** Tries to remove a copy. The cell cleans up leftover incomplete copies later. */
 const removeSet = ({ volumes, signal }: BackupCell, id: string): Promise<void> =>
   volumes.folders.remove(id, { signal }).catch(() => undefined);
 
-/** Gives the work an empty set for a copy of the volume, and removes it afterwards. */
+/** Runs `use` with an empty scratch copy, and removes the copy afterwards. */
 export function withScratch<T>(work: Work, volume: HomeVolume, use: (id: string) => Promise<T>): Promise<T> {
   const id = randomName(work.cell.rng);
   return fillSet(work, { ...volume, id, volumeId: volume.id }, async () => {

@@ -1,4 +1,7 @@
-/** What a backup holds and what a restore wrote, in a form in which the two compare. restic compares the content. */
+/**
+ * Summarizes the entries of a backup or a restored directory so the two can be compared. restic verifies the file
+ * contents.
+ */
 import { z } from 'zod';
 import { SkepError } from '../../../base/core/errors.ts';
 import { withText } from '../../core/text-hash.ts';
@@ -17,29 +20,29 @@ const kinds: Record<string, string> = {
 };
 
 export class Contents {
-  /** The entries of a backup that lie in no directory. */
+  /** The backup's top-level entries. */
   readonly #tops: z.infer<typeof nodeSchema>[] = [];
   #entries = 0;
   #bytes = 0;
   #sum = 0;
 
-  /** Takes a line of `restic ls --json`. */
+  /** Adds a line of `restic ls --json` output. */
   addListed(line: string): void {
     const node = line.startsWith('{') ? nodeSchema.safeParse(JSON.parse(line)).data : undefined;
-    // restic restores no sockets.
+    // restic does not restore sockets.
     if (node === undefined || node.type === 'socket') return;
     const inside = node.path.indexOf('/', 1);
     if (inside < 0 && this.#tops.length < 2) this.#tops.push(node);
     if (inside >= 0) this.#add(kinds[node.type] ?? node.type, node.size, node.path.slice(inside + 1));
   }
 
-  /** Takes an entry in `restoredFormat`. */
+  /** Adds an entry in `restoredFormat`. */
   addRestored(entry: string): void {
     const [, kind = '', size, path = ''] = /^(.) (\d+) (.*)$/s.exec(entry) ?? [];
     if (path !== '') this.#add(kind, Number(size), path);
   }
 
-  /** A backup has the name of the directory that was read, such as `data`, or `_data` for a Docker volume. */
+  /** The top-level directory is named after the backup's source, such as `data`, or `_data` for a Docker volume. */
   requireOneDirectory(id: string): void {
     const [top, other] = this.#tops;
     if (top?.type === 'dir' && other === undefined) return;
@@ -62,7 +65,7 @@ export class Contents {
     const bytes = kind === 'f' ? size : 0;
     this.#entries += 1;
     this.#bytes += bytes;
-    // restic's listing garbles names that are no UTF-8.
+    // restic's listing garbles names that are not valid UTF-8.
     this.#sum = withText(this.#sum, `${kind} ${bytes} ${path.replace(/[^ -~]/g, '')}`);
   }
 }

@@ -32,14 +32,14 @@ test.each<[string, Record<string, string>, object]>([
   ['a new name', { 'a/': 'a/ 2 60', 'a/f': 'a/h 3 60' }, { files: ['a/h'], busy: ['a'], gone: ['a/f'] }],
   ['a file for a directory', { 'b/': 'b 5 60', 'b/f': '' }, { files: ['b'], busy: [''], gone: ['b'] }],
   ['a directory for a file', { top: 'top/ 7 60' }, { busy: ['', 'top'], gone: ['top'] }],
-])('a listing of only the news finds %s', (_, edits, changes) => {
+])('an incremental listing detects %s', (_, edits, changes) => {
   const listing = listingOf(edited(edits), { before, since: 50 });
   expect(described(changesBetween(held, listing))).toEqual({ files: [], busy: [], gone: [], ...changes });
   const whole = listingOf(edited(edits));
   expect(described(changesBetween({ listing: whole, since: Infinity }, listing)).files).toEqual([]);
 });
 
-test('an unchanged directory is shared with the listing before', () => {
+test('reuses unchanged directories from the previous listing', () => {
   const entries = edited({ 'a/f': 'a/f 3 60' });
   for (const since of [0, 50]) {
     const listing = listingOf(entries, { before, since });
@@ -47,7 +47,7 @@ test('an unchanged directory is shared with the listing before', () => {
   }
 });
 
-test('the old files of a renamed directory need whole records, and then count as changed', () => {
+test('files in a renamed directory require a full listing and are treated as changed', () => {
   const swapped = ['/ 1 60', 'a/ 5 60', 'a/f 6 1', 'b/ 2 60', 'b/f 3 1', 'b/g 4 1', 'top 7 1'];
   expect(tryListing(swapped, { before, since: 50 })).toBeUndefined();
   expect(described(changesBetween(held, listingOf(swapped, { before }))).files).toEqual([
@@ -57,19 +57,19 @@ test('the old files of a renamed directory need whole records, and then count as
   ]);
 });
 
-test('a file that is mapped for writing counts as changed', () => {
+test('treats a file mapped for writing as changed', () => {
   const mapped = new Set(['4']);
   const listing = listingOf(first, { before, since: 50, mapped });
   expect(described(changesBetween(held, listing, mapped)).files).toEqual(['a/g']);
 });
 
-test('a file of a new directory comes with its other names', () => {
+test('includes the other hard links of a file in a new directory', () => {
   const listing = listingOf([...first, 'c/ 8 60', 'c/link 3 1']);
   const old = { ...held, listing: new Map([...listing].filter(([path]) => path !== 'c')) };
   expect(described(changesBetween(old, listing)).files).toEqual(['a/f', 'c/link']);
 });
 
-test('a file that a pass has left out is still to come, or to be deleted', () => {
+test('a file skipped by one pass is sent or deleted by the next', () => {
   const listing = listingOf(edited({ 'a/f': 'a/f 3 60' }));
   const next = { listing: withoutChanges(listing, changesBetween(held, listing), () => true), since: 70_000 };
   expect(described(changesBetween(next, listing)).files).toEqual(['a/f']);
@@ -80,7 +80,7 @@ test.each([
   ['b', ['b/f']],
   ['', ['a/f', 'a/g', 'b/f', 'top']],
 ])(
-  'in the first pass, old files are compared by content below a directory that was not there: "%s"',
+  'the first pass compares old files by content under a directory that is new at its path: "%s"',
   (other, files) => {
     const earlier = heldSince(50_000, before, (path) => path !== other);
     expect(described(changesBetween(earlier, before)).files).toEqual(files);
@@ -98,7 +98,7 @@ test.each([
   expect(hidesChanges(listingOf(entries), 50_000, newest)).toBe(mayHide);
 });
 
-test('only files that are mapped shared and writable count', () => {
+test('mappedInodes returns only shared, writable file mappings', () => {
   const maps = [
     'rw-s 00000000 fe:00 11 /data/a',
     'r--s 00000000 fe:00 12 /data/b',

@@ -1,6 +1,7 @@
 /**
- * Finds what a pass of a copy must bring, so that its cost follows what changed. Size and mtime do not prove that a file
- * is the same: a write through a shared mapping changes neither. So each file with a new ctime counts as changed.
+ * Finds what a copy pass must transfer, so its cost is proportional to the changes. Size and mtime do not prove that a
+ * file is unchanged, because a write through a shared mapping updates neither. Any file with a new ctime is therefore
+ * treated as changed.
  */
 import {
   ctimeOf,
@@ -16,20 +17,20 @@ import {
   recordsOf,
 } from './listing.ts';
 
-/** What the target of a copy has. */
+/** The current contents of a copy's target. */
 export interface Held {
-  /** In the records of the source. A file with another record is not as the source has it. */
+  /** Expressed as source records. A file whose record differs from the source's is out of date. */
   readonly listing: Listing;
-  /** The content of those files has every change before this time, in ms since 1970. */
+  /** These files include every change made before this time, in ms since 1970. */
   readonly since: number;
 }
 
 export interface Changes {
-  /** Each directory that is busy or has changed files, with only those files. */
+  /** Each directory that is in `busy` or has changed files, listing only those files. */
   readonly files: Listing;
-  /** The directories that are new, or whose entries may have come or gone. */
+  /** Directories that are new, or may have had entries added or removed. */
   readonly busy: readonly string[];
-  /** Entries of the target that the source lacks, or has as another kind. It omits what they hold. */
+  /** Target entries that are missing from the source or have a different type there. Excludes their descendants. */
   readonly gone: readonly string[];
 }
 
@@ -71,7 +72,7 @@ function compareFiles(
   return { changed, goneFiles: paths.filter((path) => !present.has(path)) };
 }
 
-/** A copy keeps a hard link only if it brings all names of the file at once. */
+/** Hard links are preserved only if all links to a file are copied together. */
 function withOtherNames(files: Listing, source: Listing): Listing {
   const lacking = new Map<string, number>();
   for (const directory of files.values())
@@ -92,8 +93,8 @@ function withOtherNames(files: Listing, source: Listing): Listing {
 }
 
 /**
- * What the target has when an earlier copy has left it. The files of a renamed directory keep their old ctimes.
- * @param wasThere whether the target has this very directory at this path
+ * Infers the target's contents after an earlier transfer. Files in a renamed directory keep their old ctimes.
+ * @param wasThere whether the target has this directory inode at this path
  */
 export function heldSince(
   since: number,
@@ -107,10 +108,10 @@ export function heldSince(
   return { listing, since };
 }
 
-/** No file has this record, so the next pass brings it. */
+/** Returns a record that matches no file, so the next pass sends the file. */
 const outdated = (record: string): string => `0${record.slice(record.indexOf(' '))}`;
 
-/** The listing of a target that has got all changes but these. */
+/** The target's listing after it has received all changes except those matching `isLeft`. */
 export function withoutChanges(source: Listing, changes: Changes, isLeft: (file: Entry) => boolean): Listing {
   const listing = new Map(source);
   for (const [path, changed] of changes.files) {
@@ -123,12 +124,12 @@ export function withoutChanges(source: Listing, changes: Changes, isLeft: (file:
   return listing;
 }
 
-/** Kind, size, mtime, rights, name and target: all that a copy keeps of a record. */
+/** The record fields that copying preserves: kind, size, mtime, permissions, name and link target. */
 const copiedPart = (record: string): string => record.replace(/^(?:\S+ ){4}/, '');
 
 /**
- * What a target on the same host really has of a directory, by its own listing. Programs may have renamed or replaced
- * anything while it was copied.
+ * Checks a directory against the local target's own listing, because entries may have been renamed or replaced during
+ * the copy.
  */
 export function confirmDirectory(source: Directory | undefined, target: Directory): Directory {
   const wanted = new Map((source ? recordsOf(source) : []).map((record) => [copiedPart(record), record]));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ContentTally, isWorthCompressing } from './copy-content.ts';
 
-test.each([2 ** 30, 2 ** 50])('each file gets spots by its part of all bytes: %i', (unit) => {
+test.each([2 ** 30, 2 ** 50])('samples each file in proportion to its size: %i', (unit) => {
   const tally = new ContentTally();
   const sizes: Record<string, number> = { tiny: 1, small: unit, large: 3 * unit };
   for (const [path, size] of Object.entries(sizes)) tally.add(path, '1', size, size);

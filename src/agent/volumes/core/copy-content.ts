@@ -1,4 +1,7 @@
-/** What the files of a volume are like. Looking for holes and compressing each read every byte, and not all data needs them. */
+/**
+ * Profiles the files of a volume. Hole detection and compression each read every byte, and not all data benefits from
+ * them.
+ */
 
 export interface SamplePosition {
   readonly path: string;
@@ -9,11 +12,11 @@ export interface SamplePosition {
 export interface Content {
   readonly hasHoles: boolean;
   readonly largestBytes: number;
-  /** Evenly spread over all bytes. A few megabytes have none. */
+  /** Sample positions, spread evenly over the data. Empty if there are only a few megabytes. */
   readonly spots: readonly SamplePosition[];
 }
 
-/** A smaller file may lie in its inode, and take no block. */
+/** A smaller file may be stored in its inode and use no blocks. */
 const holeMinBytes = 4_096;
 const spotsMax = 64;
 
@@ -37,12 +40,12 @@ export class ContentTally implements Content {
     this.#bytes += size;
   }
 
-  /** From the beginning of the current file. */
+  /** The offset of the next sample within the current file. */
   get #nextAt(): number {
     return (this.spots.length + 1) * this.#stride - this.#bytes;
   }
 }
 
-/** @param shares for each spot that could be read: which part of its size is left after compression */
+/** @param shares the compressed size of each readable sample, as a fraction of its original size */
 export const isWorthCompressing = (shares: readonly number[]): boolean =>
   shares.reduce((sum, share) => sum + share, 0) <= 0.9 * shares.length;

@@ -24,7 +24,7 @@ function prove(listing = directory, before = new NumberTable(), more: Partial<Re
   };
 }
 
-test('the proof stays the same in each release, because cells compare it', () => {
+test('the proof is stable across releases, because cells compare it', () => {
   expect(prove()).toMatchObject({ text: '4-395970140208900', fingerprint: '4-6598419096' });
 });
 
@@ -34,16 +34,16 @@ test.each<[string, string | RegExp, string]>([
   ['the target of a link', '/etc', '/usr'],
   ['an mtime', '9 5.5', '9 6.5'],
   ['a hard link', /^1 2 (.* b\/)$/, '1 4 $1'],
-])('a proof shows %s', (_, from, to) => {
+])('the proof detects a change to %s', (_, from, to) => {
   expect(prove(changed(from, to)).text).not.toBe(prove().text);
 });
 
-test('a proof shows the content, but not inodes, ctimes or the order', () => {
+test('the proof depends on content, but not on inodes, ctimes or order', () => {
   expect(prove(directory, undefined, {}, 8).text).not.toBe(prove().text);
   expect(prove(listingOf(['/ 4 7', 'c 9 7', 'b 8 7', 'a 8 7'], { edit: asLink })).text).toBe(prove().text);
 });
 
-test('there is no proof while a file was not read', () => {
+test('returns no proof until every file has been read', () => {
   expect(prove(directory, undefined, { isLive: true, settledAt: 4_000 }).text).toBeUndefined();
 });
 
@@ -58,7 +58,7 @@ test('a file is read again only when it may have changed', () => {
   expect(prove(directory, new NumberTable(memory.bytes.subarray(0, 4_096))).read).toEqual(['a', 'b']);
 });
 
-test('a directory that has returned to its path was not there all the time', () => {
+test('wasThere detects a directory that was moved away and back', () => {
   const away = prove(changed(/^0 1/, '0 9'), prove().memory, { settledAt: 20_000 });
   const digests = new Digests(prove(directory, away.memory, { settledAt: 30_000 }).memory);
   expect([10_000, 20_000, 30_000].map((since) => digests.wasThere(since, '', '1'))).toEqual([

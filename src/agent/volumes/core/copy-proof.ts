@@ -1,7 +1,7 @@
 /**
- * The proof of a directory is a hash of its names, kinds, owners, modes, links, and the times and content of its files. Both
- * ends of a copy make one from their own disks. A digest is kept while the inode and ctime of its file stay the same, so
- * a proof reads only what has changed.
+ * A directory's proof is a hash of its names, types, owners, modes and links, and its files' times and contents. Both
+ * ends of a transfer compute it from their own disks. Digests are cached while a file's inode and ctime are unchanged,
+ * so only changed files are read.
  */
 
 import { sumOf, textHash, withText } from '../../core/text-hash.ts';
@@ -19,9 +19,9 @@ import {
 import { NumberTable } from './number-table.ts';
 
 export interface ReadOptions {
-  /** Files with an older ctime do not change without getting a new one. */
+  /** Any change to a file with an older ctime is guaranteed to update its ctime. */
   readonly settledAt: number;
-  /** `true`: programs write meanwhile, so only settled files are read. */
+  /** Whether the directory is being written to. If so, only settled files are read. */
   readonly isLive: boolean;
   /** Inodes of files that a process has mapped for writing. */
   readonly mapped?: ReadonlySet<string> | undefined;
@@ -30,14 +30,14 @@ export interface ReadOptions {
 }
 
 export interface UnreadFile extends Pick<Entry, 'path' | 'inode' | 'size'> {
-  /** Takes the digest of its content. */
+  /** Records the digest of the file's content. */
   add(digest: number): void;
 }
 
 export interface Proof {
-  /** The same for directories that hold the same. */
+  /** Equal for directories with identical contents. */
   readonly text: string;
-  /** The same for directories with the same names, kinds, sizes and mtimes. Older releases compare nothing else. */
+  /** Equal for directories with the same names, kinds, sizes and mtimes. Older releases compare only this. */
   readonly fingerprint: string;
 }
 
@@ -55,20 +55,20 @@ interface Part {
   sum: number;
   fingerprint: number;
   readonly linked: Pick<Entry, 'inode' | 'path'>[];
-  /** Each digest holds for as long as the directory does. */
+  /** Whether all digests stay valid for as long as the directory's listing does. */
   isSettled: boolean;
 }
 
 const fileKey = ({ inode, size, ctime }: Entry): number => textHash(`f ${inode} ${size} ${ctime}`);
 const directoryKey = (path: string, inode: string): number => textHash(`d ${inode} ${path}`);
-/** In place of the digest of a mapped file, which may change without a new ctime. */
+/** Placeholder digest for a memory-mapped file, which can change without a new ctime. */
 const untrusted = -1;
 
 export class Digests {
-  /** What the last copy has remembered. */
+  /** Digests saved by the previous transfer. */
   readonly #before: NumberTable;
   readonly #settled = new NumberTable();
-  /** These hold only for the moment at which the data was at rest. */
+  /** Digests that are valid only for the time when writes were paused. */
   readonly #unsettled = new Map<number, number>();
   readonly #parts = new WeakMap<Directory, Part>();
 
@@ -76,12 +76,12 @@ export class Digests {
     this.#before = before;
   }
 
-  /** Whether this very directory was at this path in every proof since that time. */
+  /** Whether this directory inode was at this path in every proof since the given time. */
   wasThere(since: number, path: string, inode: string): boolean {
     return (this.#before.get(directoryKey(path, inode)) ?? Infinity) <= since;
   }
 
-  /** The caller reads these files. */
+  /** Yields the files that the caller still needs to hash. */
   *unread(
     directory: Directory,
     { settledAt, isLive, mapped, maxBytes = Infinity }: ReadOptions,
@@ -99,12 +99,12 @@ export class Digests {
     }
   }
 
-  /** Does the work of a proof ahead, if all files of the directory were read. */
+  /** Precomputes the directory's part of the proof, if all its files have been read. */
   prepare(directory: Directory): void {
     this.#partOf(directory);
   }
 
-  /** Undefined: a file was not read. */
+  /** Returns undefined if any file has not been read. */
   prove(listing: Listing): Proof | undefined {
     const linked = new Map<string, { names: number; sum: number }>();
     let [entries, sum, fingerprint] = [0, 0, 0];
@@ -120,7 +120,7 @@ export class Digests {
       }
     }
 
-    // The other names of a file may lie outside the directory.
+    // A file's other hard links may be outside the directory.
     for (const file of linked.values()) if (file.names > 1) sum = withText(sum, `linked ${file.sum}`);
     return { text: `${entries}-${sum}`, fingerprint: `${entries}-${fingerprint}` };
   }
@@ -160,7 +160,10 @@ export class Digests {
     return textHash(`${kind} ${rights} ${content}`);
   }
 
-  /** For the next copy: the digest of each file, and since when each directory is at its path. */
+  /**
+   * Returns the state to save for the next transfer: each file's digest, and when each directory was first seen at its
+   * path.
+   */
   memory(proved: Listing, settledAt: number): NumberTable {
     for (const { path, record } of proved.values()) {
       const key = directoryKey(path, inodeOf(record));
@@ -191,7 +194,7 @@ export class Digests {
     return part;
   }
 
-  /** False: it was not read. */
+  /** Returns false if the file has not been read. */
   #addFile(part: Part, file: Entry): boolean {
     const { rights, size, path, inode } = file;
     const key = fileKey(file);
@@ -212,15 +215,15 @@ function addOther(part: Part, { kind, rights, path, target }: Entry): void {
   part.fingerprint = sumOf(part.fingerprint, oldHash(`${kind} ${path}`));
 }
 
-/** The latest moment that its ctime may stand for. */
+/** The latest time the file could have changed, given the resolution of its ctime. */
 const changedBy = (file: Entry): number =>
   ctimeOf(file) + (Number.isInteger(Number(file.ctime)) ? coarseTickMs : 0);
 
-/** File systems differ in the times that they can hold. */
+/** File systems differ in the range and precision of their timestamps. */
 const comparableSecond = (mtime: string): number =>
   Math.min(2 ** 31 - 1, Math.max(0, Math.floor(Number(mtime))));
 
-/** FNV-1a, because older releases make their fingerprints with it. */
+/** FNV-1a, which older releases use for their fingerprints. */
 function oldHash(text: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);

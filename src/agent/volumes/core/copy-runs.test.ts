@@ -12,7 +12,7 @@ test.each([
   [[60_000, 9_000], true],
   [[60_000, 9_000, 8_500], false],
   [[128, 64, 32, 16, 8, 4, 2, 1].map((seconds) => seconds * 1_000), false],
-])('after passes of %j ms another one is worth it: %s', (tookMs, isWorth) => {
+])('after passes of %j ms, runs another pass: %s', (tookMs, isWorth) => {
   expect(isWorthAnotherPass(passesOf(tookMs))).toBe(isWorth);
 });
 
@@ -20,7 +20,7 @@ test.each([
   [20 * mb, false],
   [200 * mb, true],
 ])(
-  'a pass of 10 s has sent %d bytes for 10 minutes of writes; another one is worth it: %s',
+  'after a 10 s pass sent %d bytes for 10 minutes of writes, runs another pass: %s',
   (sentBytes, isWorth) => {
     expect(isWorthAnotherPass(passesOf([10_000], { sentBytes, periodMs: 600_000 }))).toBe(isWorth);
   },
@@ -36,7 +36,7 @@ test.each([
   expect(afterPasses(passesOf(tookMs), 5_000)).toBe(next);
 });
 
-test('the pause clones no small files, and only the 500 largest', () => {
+test('clones only the 500 largest files during the pause, and never small ones', () => {
   expect(cloneLimit([100, 5 * mb])).toBe(mb);
   expect(cloneLimit(Array.from({ length: 600 }, (_, at) => (2 + at) * mb))).toBe(101 * mb);
 });
@@ -47,7 +47,7 @@ test.each([
   ['few files', 3_000, 12, 100_000, false],
   ['many photos', 300_000, 900_000, 10_000_000, false],
   ['many small files on a disk with little room', 300_000, 1_200, 4_000, false],
-])('a backup of %s first copies them, or not', (_, entries, usedMb, freeMb, isWorth) => {
+])('decides whether to make a local copy before backing up %s', (_, entries, usedMb, freeMb, isWorth) => {
   expect(
     isWorthACopy([{ entries, diskBytes: usedMb * mb }], { freeBytes: freeMb * mb, freeInodes: 2_000_000 }),
   ).toBe(isWorth);

@@ -1,22 +1,22 @@
-/** Decides which runs of the copying program bring the changes of a pass, and how many passes come before the pause. */
+/** Plans the runs of the copy program for each pass, and the number of passes before the pause. */
 import type { Changes } from './changes.ts';
 import { type Content, hasHoles } from './copy-content.ts';
 import { filesOf, type Listing, type Totals, totalsOf } from './listing.ts';
 
 /** One run of the copying program. */
 export interface CopyRun {
-  /** Files, and directories. One that ends with a slash brings its entries too. Absent: everything. */
+  /** Files and directories to copy. A trailing slash includes a directory's entries. Defaults to everything. */
   readonly paths?: readonly string[] | undefined;
-  /** `false`: a file with the same size and mtime is skipped. */
+  /** If false, files with the same size and mtime are skipped. */
   readonly byContent: boolean;
-  /** `true`: changed files are written anew. A write in place would also change the other names of a file. */
+  /** If true, changed files are replaced, because writing in place would also change their other hard links. */
   readonly hasLinks: boolean;
   readonly isLive: boolean;
-  /** Absent: nothing is known about its files. */
+  /** A profile of the files, if known. */
   readonly content?: Content | undefined;
   /** Larger files are skipped. */
   readonly maxBytes?: number | undefined;
-  /** The run only deletes: the entries of `paths` that this listing lacks. */
+  /** If set, the run only deletes the entries of `paths` that are not in this listing. */
   readonly keeps?: Listing | undefined;
 }
 
@@ -24,12 +24,14 @@ export type PlannedRun = Pick<CopyRun, 'paths' | 'byContent' | 'content' | 'maxB
 
 /** Longer lists would take too much memory, and save little. */
 const listMax = 100_000;
-/** To read a file of this size twice costs little. */
+/** Files up to this size are cheap to read twice. */
 const smallFileBytes = 2 ** 20;
 
 const withEntries = (directory: string): string => (directory === '' ? './' : `${directory}/`);
 
-/** A run that keeps holes writes each file anew. So the other files get a run of their own, which writes only what differs. */
+/**
+ * Preserving holes rewrites each file in full, so non-sparse files get a separate run that writes only the differences.
+ */
 function fileRuns(files: Listing, content: Content, directories: readonly string[] = []): PlannedRun[] {
   const [solid, sparse]: [string[], string[]] = [[...directories], []];
   for (const directory of files.values())
@@ -42,8 +44,8 @@ function fileRuns(files: Listing, content: Content, directories: readonly string
 }
 
 /**
- * The files go first. The second run deletes what is gone. It leaves a large file that has changed again to the next pass.
- * @param target `unknown`: it may have any content. `earlier`: it may have entries that no listing shows
+ * Sends the files first, then deletes removed entries. Large files that changed again are left to the next pass.
+ * @param target `unknown` if it could contain anything, or `earlier` if it may have entries that are not in any listing
  */
 export function runsFor(
   { files, busy }: Changes,
@@ -62,7 +64,7 @@ export function runsFor(
   return runs.filter(({ paths }) => paths?.length !== 0);
 }
 
-/** From a directory that has only the changes. So the listing says what stays. */
+/** Plans runs from a directory that holds only the changes, so the listing determines what to keep. */
 export function runsFromClones({ files, busy }: Changes, content: Content, source: Listing): PlannedRun[] {
   const directories = [...files.keys()].map((path) => path || './');
   const runs = [
@@ -72,10 +74,10 @@ export function runsFromClones({ files, busy }: Changes, content: Content, sourc
   return runs.filter(({ paths }) => paths?.length !== 0);
 }
 
-/** Each clone takes a part of the pause. */
+/** Each clone lengthens the pause. */
 export const clonesMax = 500;
 
-/** The pause clones the changed files above this size, so the passes before it need not read them. */
+/** Changed files above this size are cloned during the pause, so live passes can skip them. */
 export function cloneLimit(changedSizes: readonly number[]): number {
   const large = changedSizes.filter((size) => size > smallFileBytes).sort((a, b) => b - a);
   return large[clonesMax] ?? smallFileBytes;
@@ -83,22 +85,22 @@ export function cloneLimit(changedSizes: readonly number[]): number {
 
 export interface LivePass {
   readonly tookMs: number;
-  /** The part of that time which the last pass would need too. */
+  /** The part of `tookMs` that the final pass would also need. */
   readonly copiedMs: number;
   readonly sentBytes: number;
-  /** It has brought the changes of so long a time. Absent: it has brought everything. */
+  /** The time span of the changes that the pass sent. Undefined for a full pass. */
   readonly periodMs: number | undefined;
 }
 
 const livePassesMax = 8;
 const shortPassMs = 500;
-/** Even a bad line carries so much in a pause. */
+/** Even a slow connection can send this much during a pause. */
 const fewBytes = 2 ** 20;
 
 const isShrinking = ([last, before]: readonly LivePass[]): boolean =>
   last === undefined || before === undefined || last.tookMs < before.tookMs * 0.8;
 
-/** Whether another pass beside the running programs would make the last one shorter. */
+/** Whether another live pass would shorten the final one. */
 export function isWorthAnotherPass(passes: readonly LivePass[]): boolean {
   const last = passes.at(-1);
   if (last === undefined) return true;
@@ -107,12 +109,12 @@ export function isWorthAnotherPass(passes: readonly LivePass[]): boolean {
   return passes.length < livePassesMax && leavesMuch && isShrinking(passes.toReversed());
 }
 
-/** A pass beside busy programs is slower than one in a pause, so a near miss still gets its try. */
+/** A live pass is slower than a paused one, so a near miss is still worth trying. */
 export const cannotFit = (passMs: number, limitMs: number): boolean => passMs > 1.5 * limitMs;
 
 /**
- * What follows the live passes when the pause must read the changed files. A first pass says little, because it has
- * brought older changes too.
+ * Chooses the next step when changed files must be read during the pause. The first pass is a poor estimate, because it
+ * includes older changes.
  */
 export function afterPasses(passes: readonly LivePass[], limitMs: number): 'pause' | 'pass' | 'give up' {
   if (!cannotFit(passes.at(-1)?.copiedMs ?? 0, limitMs)) return 'pause';
@@ -120,8 +122,8 @@ export function afterPasses(passes: readonly LivePass[], limitMs: number): 'paus
 }
 
 /**
- * Whether a backup on a disk without snapshots first copies the volumes. restic looks at a file ten times as long as
- * `find` does, and in place it does that in the pause. A copy of large files would cost too much every night.
+ * Whether to copy the volumes before a backup on a disk without snapshots. restic takes ten times as long per file as
+ * `find`, and would otherwise scan during the pause. Copying large files every night would be too expensive.
  */
 export function isWorthACopy(
   volumes: readonly Pick<Totals, 'entries' | 'diskBytes'>[],

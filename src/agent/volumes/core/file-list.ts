@@ -1,4 +1,4 @@
-/** What directory listings of backups and of copies have in common. */
+/** Shared helpers for listing directories in backups and volume copies. */
 
 import type { FileList, VolumeFile } from '../../../api/volumes/restore-points.ts';
 import { filesMax } from '../../../api/volumes/restore-points.ts';

@@ -37,13 +37,13 @@ test.each<[string, NotedVolume[], Partial<Parameters<typeof inheritance>[1]>, st
   expect(names(inheritance(notes, heir))).toEqual(expected);
 });
 
-test('a container that runs replaces what the same definition left, and nothing else', () => {
+test('a running container supersedes only the data left by the same instance and definition', () => {
   const all = [note('a'), note('b', { definition: 'e/2' }), note('c', { index: 1 }), note('d', { joins })];
   expect(names(replacedBy(note('new', { leftAt: undefined }), all))).toEqual(['a']);
   expect(replacedBy(note('ended'), all)).toEqual([]);
 });
 
-test('data stays until the time that the list states, unless it is empty or has joined a volume', () => {
+test('retains data until its listed expiry, unless it is empty or has moved into a volume', () => {
   const all = [
     note('a'),
     note('empty', { bytes: 0 }),
@@ -55,7 +55,7 @@ test('data stays until the time that the list states, unless it is empty or has 
   expect(names(dueForDeletion(all, 7 * day + 1))).toEqual(['a', 'empty', 'in']);
 });
 
-test('beyond the limit, what tasks left goes first, and then the smallest', () => {
+test('over the limit, deletes task data first, then the smallest', () => {
   const many = Array.from({ length: keptMax }, (_, at) => note(`n${at}`, { bytes: 10 + at }));
   const all = [note('task', { kind: 'task', bytes: 1e9 }), note('unmeasured'), ...many];
   expect(names(dueForDeletion(all, 2))).toEqual(['n0', 'task']);

@@ -1,4 +1,4 @@
-/** What a cell knows about the volumes that the engine makes for the `VOLUME`s of images, and what becomes of each. */
+/** Tracks the anonymous volumes that the engine creates for image `VOLUME`s, and decides what happens to each. */
 import { z } from 'zod';
 import type { KeptOnCell } from '../../../api/volumes/kept-data.ts';
 import { instanceName } from '../../../model/ids.ts';
@@ -12,11 +12,11 @@ const keptMs = keptDays * 86_400_000;
 
 const joinSchema = z.object({
   volumeId: z.string(),
-  /** The set that the container mounted. After a restore the data belongs to that one, and not to the one that counts. */
+  /** The copy that the container mounted. After a restore, the data belongs to this copy rather than the active one. */
   setId: z.string(),
-  /** The part of the set that is mounted. */
+  /** The mounted subdirectory of the copy. */
   subpath: z.string().optional(),
-  /** The path from there, such as `data`. */
+  /** The path relative to the mount, such as `data`. */
   below: z.string(),
 });
 export type Join = z.infer<typeof joinSchema>;
@@ -25,7 +25,7 @@ export const notedVolumeSchema = z.object({
   name: z.string(),
   source: z.string(),
   target: z.string(),
-  /** The last container that had it. */
+  /** The last container that used the volume. */
   kind: z.enum(['lrp', 'task']),
   guid: z.string(),
   index: z.number(),
@@ -33,14 +33,16 @@ export const notedVolumeSchema = z.object({
   sidecar: z.string().optional(),
   definition: z.string().optional(),
   sets: z.array(z.string()),
-  /** Absent: its container has not ended. */
+  /** Unset until the container exits. */
   leftAt: z.number().optional(),
-  /** Measured after its container has ended. 0: the directory is empty. */
+  /** Measured after the container exits. 0 means the directory is empty. */
   bytes: z.number().optional(),
   joins: joinSchema.optional(),
   /**
-   * Why no container gets it again. `replaced`: its instance runs on other data. `taken`: an operator makes a volume of
-   * it. `joined`: a volume holds its files, so it only waits to be deleted.
+   * Why the volume will not be reused:
+   * - `replaced`: its instance now uses other data.
+   * - `taken`: an operator is turning it into a Skep volume.
+   * - `joined`: its files were copied into a volume, and it is awaiting deletion.
    */
   fate: z.enum(['replaced', 'taken', 'joined']).optional(),
 });
@@ -51,7 +53,7 @@ type User = Pick<ContainerIdentity, 'kind' | 'guid' | 'index' | 'sidecar'>;
 export const userText = ({ kind, guid, index, sidecar }: User): string =>
   kind === 'lrp' ? withSidecarName(instanceName(guid, index), sidecar) : `task ${guid}`;
 
-/** The notes on the volumes of a container. A container that has ended changes only those that are still its own. */
+/** Builds the records for a container's anonymous volumes. An exited container updates only those it still owns. */
 export function notesOf(
   { identity, state, imageVolumes = [] }: Container,
   known: ReadonlyMap<string, NotedVolume>,
@@ -75,7 +77,7 @@ export function notesOf(
   });
 }
 
-/** Finds what the same instance left earlier in this directory. That must not come back when the newer data is gone. */
+/** Finds older data that the same instance left at this path. It must not reappear once the newer data is gone. */
 export const replacedBy = (note: NotedVolume, all: Iterable<NotedVolume>): NotedVolume[] =>
   [...all].filter(
     (other) =>
@@ -91,11 +93,11 @@ interface Heir extends User {
   readonly instanceGuid: string;
   readonly definition: string;
   readonly sets: readonly string[];
-  /** The instance has run on another cell since, so what it left here is out of date. */
+  /** The instance has since run on another cell, so its data here is stale. */
   readonly hasRunElsewhere: boolean;
 }
 
-/** Chooses the data that a new container gets: for each directory, what the last container of its instance left. */
+/** Chooses the data that a new container inherits: for each directory, what the instance's previous container left. */
 export function inheritance(all: Iterable<NotedVolume>, heir: Heir): NotedVolume[] {
   const leftAtOf = ({ leftAt }: NotedVolume) => leftAt ?? Number.MAX_VALUE;
   const newestLast = [...all]
@@ -105,7 +107,10 @@ export function inheritance(all: Iterable<NotedVolume>, heir: Heir): NotedVolume
   return [...newest.values()].filter(({ leftAt }) => leftAt !== undefined);
 }
 
-/** Whether the container may get this data. An update begins empty, as its plan says, unless the data joins a volume. */
+/**
+ * Whether the container may inherit this data. An update starts empty, as its plan states, unless the data is moving
+ * into a volume.
+ */
 function mayInherit(heir: Heir, note: NotedVolume): boolean {
   if (userText(note) !== userText(heir) || note.fate !== undefined) return false;
   if (note.joins !== undefined) return heir.sets.includes(note.joins.setId);
@@ -114,7 +119,10 @@ function mayInherit(heir: Heir, note: NotedVolume): boolean {
   return isCurrent && (note.definition === undefined || note.definition === heir.definition);
 }
 
-/** Whether the instance or task writes to the volume, and no other instance mounts it. All of those run on its home. */
+/**
+ * Whether the instance or task writes to the volume and no other instance mounts it. All users of a volume run on its
+ * home cell.
+ */
 export function isSoleUser({ lrps }: Assigned, user: User, use: VolumeUse, cellId: string): boolean {
   const mounting = [...lrps.values()].filter(({ desired, actual: { index } }) =>
     volumesOf(desired, { index, cellId }).some((other) => isSameVolume(other, use)),
@@ -132,7 +140,7 @@ function heirOf(note: User & Pick<NotedVolume, 'definition' | 'joins'>): Pick<Ke
   return isInherited ? { heir: { guid, index, sidecar, definition } } : {};
 }
 
-/** Lists the data that ended containers have left, newest first, without what is empty or has joined a volume. */
+/** Lists the data left by exited containers, newest first. Omits data that is empty or has moved into a volume. */
 export const keptOf = (all: Iterable<NotedVolume>): KeptOnCell[] =>
   [...all]
     .flatMap(({ name: id, target: path, source: folder, bytes, leftAt, fate, ...user }) =>
@@ -151,7 +159,7 @@ export const keptOf = (all: Iterable<NotedVolume>): KeptOnCell[] =>
     )
     .sort((a, b) => b.leftAt - a.leftAt);
 
-/** Chooses the left data to delete: what has expired, and what is beyond the limit. */
+/** Selects retained data that has expired or exceeds the limit. */
 export function dueForDeletion(all: Iterable<NotedVolume>, now: number): NotedVolume[] {
   const left = [...all].filter(({ leftAt }) => leftAt !== undefined);
   const expired = left.filter((note) => hasExpired(note, now));
@@ -159,11 +167,11 @@ export function dueForDeletion(all: Iterable<NotedVolume>, now: number): NotedVo
   return [...expired, ...others.sort(mostValuableFirst).slice(keptMax)];
 }
 
-/** Whether nobody needs the data: a volume holds it, it is empty, or its time is over. */
+/** Whether the data has moved into a volume, is empty, or is past its retention period. */
 const hasExpired = ({ leftAt, fate, bytes }: NotedVolume, now: number): boolean =>
   fate === 'joined' || (bytes === 0 && fate !== 'taken') || now - (leftAt ?? now) >= keptMs;
 
-/** Sorts the data of instances before that of tasks, and then the largest first. An unknown size counts as large. */
+/** Sorts instance data before task data, then largest first. Unknown sizes are treated as large. */
 function mostValuableFirst(a: NotedVolume, b: NotedVolume): number {
   const size = ({ bytes }: NotedVolume) => bytes ?? Number.MAX_VALUE;
   return Number(a.kind === 'task') - Number(b.kind === 'task') || size(b) - size(a);

@@ -1,4 +1,4 @@
-/** Makes a listing from the output of `find`, and from the listing before it. */
+/** Builds a listing from the output of `find` and the previous listing. */
 import {
   type Directory,
   inodeOf,
@@ -9,11 +9,11 @@ import {
   recordsOf,
 } from './listing.ts';
 
-/** A directory that `find` has not left yet. */
+/** A directory that `find` is still traversing. */
 interface OpenDirectory extends Pick<Directory, 'path' | 'record'> {
-  /** Of the files that came with a whole record. */
+  /** The files printed with a full record. */
   readonly records: string[];
-  /** Of the other files. */
+  /** The files printed with only an inode. */
   readonly quietInodes: string[];
 }
 
@@ -22,9 +22,9 @@ const directoryPattern = /^\S+ \S+ \S+ \S+ d /;
 export class Lister {
   readonly #before: Listing;
   readonly #mapped: ReadonlySet<string>;
-  /** An open directory only holds its place in the order. */
+  /** Open directories have an undefined placeholder, to preserve the order. */
   readonly #directories = new Map<string, Directory | undefined>();
-  /** By depth. */
+  /** Indexed by depth. */
   readonly #open: OpenDirectory[] = [];
   #lacksRecords = false;
 
@@ -34,7 +34,7 @@ export class Lister {
     this.#mapped = mapped;
   }
 
-  /** Takes one line of `findExpression`. A directory comes right before all that it holds. */
+  /** Adds one line of `findExpression` output. Each directory immediately precedes its contents. */
   add(line: string): void {
     const gap = line.indexOf(' ');
     const depth = Number(line.slice(0, gap));
@@ -46,14 +46,17 @@ export class Lister {
     else this.#enter(record, parent);
   }
 
-  /** Undefined: an old file is new at its path, as after a directory was renamed. Only whole records can tell more. */
+  /**
+   * Returns undefined if an old file appears at a new path, such as after a directory rename. A full listing is then
+   * required.
+   */
   finish(): Listing | undefined {
     this.#leaveUntil(0);
     return this.#lacksRecords ? undefined : (this.#directories as Listing);
   }
 
   #enter(line: string, parent: OpenDirectory | undefined): void {
-    // A part of a string keeps the whole of it in memory, and that is a large piece of the output.
+    // Copy the string, because a slice would keep a large chunk of output in memory.
     const record = line.split(' ').join(' ');
     const path = parent === undefined ? '' : pathBelow(parent.path, parseRecord(record, '').path);
     this.#open.push({ path, record, records: [], quietInodes: [] });
@@ -89,7 +92,7 @@ const hasOnlyFilesOf = ({ records, quietInodes }: OpenDirectory, before: Directo
   quietInodes.length === before.fileCount &&
   quietInodes.reduce((sum, inode) => sum + Number(inode), 0) === before.inodeSum;
 
-/** A file gets a new ctime also when it gets another name. So the old records of the quiet ones still hold. */
+/** Renaming or linking a file also updates its ctime, so records of files with an old ctime are still valid. */
 function keptRecords({ record, quietInodes }: OpenDirectory, before: Directory | undefined): string[] {
   if (before === undefined || quietInodes.length === 0) return [];
   if (inodeOf(before.record) !== inodeOf(record)) return [];

@@ -1,10 +1,10 @@
 /**
- * What a directory holds, as `find` has printed it. A later listing needs whole records only of the entries with a new
- * ctime, and shares each unchanged directory with the listing before it. Each character of a path stands for one byte,
- * because names need not be UTF-8.
+ * A directory tree as listed by `find`. Later listings need full records only for entries with a new ctime, and reuse
+ * unchanged directories from the previous listing. Each character of a path represents one byte, because names need not
+ * be UTF-8.
  */
 
-/** The kernel gives files the time of its last tick. */
+/** The kernel timestamps files with the time of its last tick. */
 export const tickMs = 20;
 /** Some file systems keep only whole seconds. */
 export const coarseTickMs = 1_000;
@@ -13,7 +13,7 @@ export interface Entry {
   readonly inode: string;
   readonly links: number;
   readonly diskBytes: number;
-  /** In seconds since 1970, with all digits. */
+  /** In seconds since 1970, at full precision. */
   readonly ctime: string;
   /** As in `find -type`. */
   readonly kind: string;
@@ -21,16 +21,18 @@ export interface Entry {
   readonly mtime: string;
   /** Mode, owner and group. */
   readonly rights: string;
-  /** Relative. The directory itself has the empty path. */
+  /** Relative to the root of the listing, whose own path is empty. */
   readonly path: string;
-  /** Of a symbolic link. */
+  /** The target of a symbolic link. */
   readonly target: string;
 }
 
-/** A directory with its files: all entries that are no directories. Records take far less memory than objects. */
+/**
+ * A directory and its non-directory entries. They are stored as text records, which use far less memory than objects.
+ */
 export interface Directory {
   readonly path: string;
-  /** Of the directory itself. */
+  /** The directory's own record. */
   readonly record: string;
   readonly fileRecords: string;
   readonly fileCount: number;
@@ -38,21 +40,21 @@ export interface Directory {
   /** These two include the directory itself. `changedAt` is the newest ctime, in ms since 1970. */
   readonly diskBytes: number;
   readonly changedAt: number;
-  /** Some file has several names. */
+  /** Whether any file has multiple hard links. */
   readonly hasLinks: boolean;
-  /** A process has mapped some file for writing. */
+  /** Whether any file is memory-mapped for writing. */
   readonly hasMapped: boolean;
 }
 
-/** By path. A directory comes before those that it holds. */
+/** Directories by path, with parents before their children. */
 export type Listing = ReadonlyMap<string, Directory>;
 
 const recordFormat = '%d %i %n %b %C@ %y %s %T@ %m,%U:%G %f/%l\\0';
 const recordPattern = /^(\d+) (\d+) (\d+) (\S+) (.) (\d+) (\S+) (\S+) ([^/]*)\/(.*)$/s;
 
 /**
- * The expression for `find`. To print a whole record costs more than to stat the file.
- * @param since files with an older ctime print only their inode. Absent: none does
+ * Builds the `find` expression. Printing a full record costs more than the stat call.
+ * @param since if set, only the inode is printed for files with an older ctime
  */
 export function findExpression(since: number | undefined): string[] {
   if (since === undefined) return ['-printf', recordFormat];

@@ -1,14 +1,19 @@
-/** What the engine is told to mount, and which containers must end before another may use their volume. */
+/**
+ * Builds mount options for the engine, and determines which containers must exit before another can use their volume.
+ */
 import type { AssignedVolume } from '../../../api/volumes/volume-protocol.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { instanceName } from '../../../model/ids.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { Container, ContainerIdentity, MountedSet } from '../../core/container.ts';
 
-/** With other types the local driver mounts disks and directories of the host itself. */
+/** With any other type, the local driver mounts the host's own disks and directories. */
 const sharedTypes = ['nfs', 'nfs4', 'cifs', 'smb3', 'ceph', 'tmpfs'];
 
-/** Throws `InvalidRequest` for what the cell does not allow. A volume with `o=bind` is a host directory and never comes here. */
+/**
+ * Throws `InvalidRequest` for options the cell does not allow. Volumes with `o=bind` are handled elsewhere, as bind
+ * mounts.
+ */
 export function driverOf(record: AssignedVolume, allowPrivileged: boolean) {
   const { name: driver = '', options = {} } = record.driver ?? {};
   const { type } = options;
@@ -20,16 +25,16 @@ export function driverOf(record: AssignedVolume, allowPrivileged: boolean) {
       `${message}; types allowed on all hosts: ${sharedTypes.join(', ')}`,
     );
   }
-  // The engine keeps the options of a name for ever. A volume that is created again has another id.
+  // The engine never updates a volume's options, so the name includes the ID, which changes when the volume is
+  // recreated.
   return { name: `skep-${record.domain}-${record.name}-${record.volumeId}`, driver, options };
 }
 
 type Starting = Pick<ContainerIdentity, 'kind' | 'guid' | 'index' | 'instanceGuid'>;
 
 /**
- * Which running container must end first, and why. Undefined: none.
- *
- * @param isAssigned whether the servers still want a container
+ * Describes the running container that must exit first, if any.
+ * @param isAssigned whether a container is still assigned to this cell
  */
 export function inTheWay(
   starting: Starting,

@@ -1,12 +1,15 @@
-/** A map from hashes to numbers. Unlike a `Map` it holds millions in little memory, and its bytes are its file. */
+/**
+ * A map from hashes to numbers. Unlike a `Map`, it stores millions of entries compactly and can be written directly to
+ * a file.
+ */
 
 const firstSlots = 1_024;
 
 export class NumberTable {
-  /** The count, and then pairs of key and value. The key 0 marks a free pair, and half of them are free. */
+  /** The count, followed by key-value pairs. Key 0 marks a free slot, and at least half the slots are free. */
   #cells: Float64Array;
 
-  /** @param bytes of an earlier table. Those that are torn give an empty one */
+  /** @param bytes a saved table. Truncated data results in an empty table */
   constructor(bytes: Uint8Array = new Uint8Array()) {
     const slots = (bytes.length / 8 - 1) / 2;
     const isWhole = slots >= firstSlots && Number.isInteger(Math.log2(slots));
@@ -38,7 +41,7 @@ export class NumberTable {
     const cells = this.#cells;
     const slots = (cells.length - 1) / 2;
     let slot = key % slots;
-    // The limit matters only for a damaged table without a free pair.
+    // The limit matters only for a corrupt table with no free slot.
     for (let tries = 0; tries < slots && cells[1 + 2 * slot] !== 0 && cells[1 + 2 * slot] !== key; tries++)
       slot = (slot + 1) % slots;
     return 1 + 2 * slot;

@@ -27,7 +27,7 @@ test.each([
     'T: it is odd',
   ],
   ['{"message_type":"error","error":{"message":"read x: bad"},"item":"x"}\n', '', 'T: error: read x: bad'],
-])('restic says %j, and ssh %j', (said, sshSaid, meaning) => {
+])('explains restic error %j with ssh output %j', (said, sshSaid, meaning) => {
   expect(resticFailure('T', said, sshSaid).message).toContain(meaning);
 });
 
@@ -41,17 +41,17 @@ test.each([
   ['Save(<data/12>)', 'The request signature we calculated does not match', 'T rejected the access key'],
   ['Save(<data/12>)', 'write /x: no space left on device', 'no space left'],
   ['Save(<data/12>)', 'dial tcp: connection refused', 'it continues'],
-])('restic repeats %s after: %s', (request, reason, meaning) => {
+])('decides whether to abort when restic retries %s after: %s', (request, reason, meaning) => {
   const line = `${request} returned error, retrying after 1.2s: ${reason}`;
   expect(lastingFailure('T', line, () => '')?.message ?? 'it continues').toContain(meaning);
 });
 
-test('a restore ends at the first damaged data, and says that', () => {
+test('aborts a restore at the first damaged file and reports it', () => {
   const line = 'ignoring error for /data/f15: ciphertext verification failed';
   expect(lastingFailure('T', line, () => '')?.message).toMatch(/at T is damaged: cannot decrypt \/data\/f15/);
 });
 
-test('a target on S3 never runs on the keys of the host', () => {
+test("an S3 target never falls back to the host's credentials", () => {
   expect(() => resticVariables({ kind: 's3', host: 'h', url: 'https://h/b' }, { password: 'p' })).toThrow(
     'access key',
   );

@@ -1,4 +1,4 @@
-/** What restic is told, and what its answers mean. */
+/** Builds restic's configuration and parses its output. */
 
 import { z } from 'zod';
 import { damageError, describesDamage } from '../../../api/backups/damage.ts';
@@ -11,14 +11,14 @@ import type { Backup, BackupKeys, Writer } from '../../../model/volume-backup.ts
 import { readOnlyPlaces } from '../../core/volume-doctor.ts';
 
 /**
- * Every pass is written as unfinished. It becomes a backup only when the cell knows that nothing wrote meanwhile. So
- * neither a live pass nor a restic that outlived its agent can leave something that looks like one.
+ * Every pass is tagged as unfinished, and becomes a backup only once the cell knows there were no concurrent writes. A
+ * live pass or an orphaned restic process therefore cannot produce something that looks like a backup.
  */
 export const backupTag = 'skep-backup';
 export const unfinishedTag = 'skep-unfinished';
 const partialTag = 'skep-partial';
 
-/** What Skep notes in the tags of a snapshot. */
+/** The metadata that Skep stores in a snapshot's tags. */
 export interface Notes extends Pick<Backup, 'group' | 'exclude' | 'isPartial'> {
   /** See `orderOf`. */
   readonly order: number;
@@ -27,7 +27,9 @@ export interface Notes extends Pick<Backup, 'group' | 'exclude' | 'isPartial'> {
   readonly settings?: string | undefined;
   readonly writers: readonly Writer[];
   readonly hostnames?: Backup['hostnames'];
-  /** The set of data and the way in which it was read. Times of files compare only between passes with the same one. */
+  /**
+   * Identifies the volume copy and how it was read. File times are comparable only between passes with the same source.
+   */
   readonly source: string;
   /** When all writes were last flushed to the disk before the pass. */
   readonly syncedAt: number;
@@ -39,7 +41,7 @@ export interface Snapshot extends Backup, Omit<Notes, keyof Backup> {
   readonly isBackup: boolean;
 }
 
-// A comma separates tags.
+// Strips commas, because they separate tags.
 const tag = (name: string, value: string | number): string => `${name}=${`${value}`.replaceAll(',', '')}`;
 
 const volumeTag = (volume: string): string => tag('volume', volume);
@@ -81,7 +83,7 @@ export const taggedIn = (json: string): Tagged[] =>
     .parse(JSON.parse(json) ?? [])
     .map(({ id, time, tags }) => ({ id: id.slice(0, 8), at: Date.parse(time), tags: tags ?? [] }));
 
-/** Those that Skep made, the newest first. */
+/** Returns the snapshots created by Skep, newest first. */
 export function snapshotsIn(json: string): Snapshot[] {
   const all = taggedIn(json).flatMap(({ id, at, tags }): Snapshot[] => {
     if (!tags.includes(backupTag) && !tags.includes(unfinishedTag)) return [];
@@ -154,12 +156,15 @@ export function passLine(line: string): z.infer<typeof passLineSchema> | undefin
 /** The name that `sshConfig` gives to the server. */
 export const sshAlias = 'skep-backup';
 
-/** The target and its keys travel in variables. So they are no options, and other users of the host do not see them. */
+/**
+ * Passes the target and credentials as environment variables, so they cannot be parsed as options or seen by other
+ * users of the host.
+ */
 export function resticVariables(target: BackupTarget, { password, s3 }: BackupKeys): Record<string, string> {
   const common = { RESTIC_PASSWORD: password };
   if (target.kind === 'folder') return { ...common, RESTIC_REPOSITORY: `local:${target.path}` };
   if (target.kind === 'sftp') return { ...common, RESTIC_REPOSITORY: `sftp:${sshAlias}:${target.path}` };
-  // Without keys restic would ask the metadata service of a cloud for those of the host.
+  // Without credentials, restic would request the host's from the cloud metadata service.
   if (s3 === undefined) throw new SkepError('InvalidRequest', 'an S3 target requires an access key');
 
   return {
@@ -171,7 +176,7 @@ export function resticVariables(target: BackupTarget, { password, s3 }: BackupKe
   };
 }
 
-/** ssh reads nothing of the host's own settings and keys. */
+/** An ssh configuration that ignores the host's own settings and keys. */
 export const sshConfig = (
   { host, port, user }: Extract<BackupTarget, { kind: 'sftp' }>,
   files: { readonly key: string; readonly knownHosts: string },
@@ -231,11 +236,11 @@ function plain(line: string): string {
 }
 
 /**
- * restic repeats a request for up to 15 minutes, and says why at each try. This is the failure if the line shows that
- * waiting is of no use: the very first request has failed, or the reason does not pass by itself.
+ * restic retries a request for up to 15 minutes, logging the reason each time. Returns an error if the line shows that
+ * waiting will not help: the very first request failed, or the cause is permanent.
  */
 export function lastingFailure(target: string, line: string, sshSaid: () => string): SkepError | undefined {
-  // Hundreds of errors about the files that are missing then would push this one out.
+  // Fail now, before hundreds of missing-file errors bury this one.
   const [, file] = /ignoring error for (.*): ciphertext verification failed/.exec(line) ?? [];
   if (file !== undefined)
     return damageError(`the repository at ${target} is damaged: cannot decrypt ${file.slice(0, 300)}`);
@@ -246,7 +251,7 @@ export function lastingFailure(target: string, line: string, sshSaid: () => stri
   return lasts ? resticFailure(target, reason) : undefined;
 }
 
-/** Why restic has failed, from the end of its standard error and from the log of ssh. */
+/** Builds an error from the end of restic's stderr and the ssh log. */
 export function resticFailure(target: string, raw: string, sshSaid = ''): SkepError {
   const output = raw.split('\n').map(plain).join('\n');
   const [, code, text] = failures.find(([pattern]) => pattern.test(sshSaid + output)) ?? [];
@@ -255,7 +260,7 @@ export function resticFailure(target: string, raw: string, sshSaid = ''): SkepEr
   // Some errors end with a stack trace.
   const lines = output.split('\n').filter((line) => !/^(\t.*|\S+\.\S+|)$/.test(line));
   const last = lines.find((line) => line.startsWith('Fatal:')) ?? lines.at(-1);
-  // A line about one file says more than the last one, which only says that it has failed.
+  // An error about a specific file is more useful than the generic last line.
   const reasons = new Set([lines.find((line) => /error/i.test(line)) ?? last, last]);
   const reason = sshSaid.trim().split('\n').at(-1) || [...reasons].join('; ').replace('Fatal: ', '');
   const message = `restic failed for ${target}: ${reason.slice(0, 500) || 'the process was killed'}`;
@@ -264,7 +269,7 @@ export function resticFailure(target: string, raw: string, sshSaid = ''): SkepEr
 
 const networkDisks = /^(nfs|cifs|smb|ceph|glusterfs|lustre|fuse\.(sshfs|rclone|s3fs|glusterfs|ceph))/;
 
-/** @param path without links */
+/** @param path with symlinks resolved */
 export function isOnNetworkDisk(mountinfo: string, path: string): boolean {
   let found = { place: '', type: '' };
   for (const line of mountinfo.split('\n')) {

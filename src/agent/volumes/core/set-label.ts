@@ -1,27 +1,33 @@
-/** The file beside each set of a volume's data. It lets the cell compare its disk with the records. */
+/** The label file stored next to each copy of a volume. The cell uses it to compare its disk with the cluster state. */
 import { z } from 'zod';
 import { diskWriterSchema } from '../../../api/volumes/volume-protocol.ts';
 import { drawnIdSchema } from '../../../model/volume.ts';
 
 export const setLabelSchema = z.object({
-  /** The name of the set's directory. */
+  /** The name of the copy's directory. */
   id: drawnIdSchema,
   volumeId: drawnIdSchema,
   domain: z.string(),
   name: z.string(),
-  /** The epoch in which it was written. The home raises it when the set begins to count. */
+  /** The epoch in which the copy was written. The home cell raises it when the copy becomes active. */
   epoch: z.number().int().min(1),
   /** All of its data is on the disk. */
   isComplete: z.boolean(),
-  /** Containers may have written to it. Such a set is never overwritten, and only an operator removes it. */
+  /**
+   * The copy has been active, so containers may have written to it. It is never overwritten, and only an operator can
+   * remove it.
+   */
   hasCounted: z.boolean().optional(),
-  /** The cell has learned that another set counts since this epoch. */
+  /** The epoch in which another copy became active, as far as this cell knows. */
   replacedIn: z.number().int().optional(),
-  /** Its files are those of this Docker volume. `isApart`: on another file system than the other sets. */
+  /**
+   * The adopted Docker volume that holds the files. `isApart` means it is on a different file system than the other
+   * copies.
+   */
   docker: z.object({ name: z.string(), path: z.string(), isApart: z.boolean().optional() }).optional(),
   /** The host directory that it was imported from, and that directory's fingerprint at the time. */
   importedFrom: z.object({ path: z.string(), fingerprint: z.string() }).optional(),
-  /** This directory below its data is getting the files of an image. Empty: the data itself. */
+  /** The subdirectory being populated from an image. An empty string means the data root. */
   filling: z.string().optional(),
   /** It was a mirror's follower, and must never connect to that primary again. */
   isSealed: z.boolean().optional(),
@@ -30,10 +36,10 @@ export const setLabelSchema = z.object({
   /** It was a follower until something else changed its files. Only an operator activates or removes it. */
   isAltered: z.boolean().optional(),
   writtenBy: z.array(diskWriterSchema).optional(),
-  /** When this file was written, in ms since 1970. A new name of the volume does not change it. */
+  /** When this file was written, in ms since 1970. Renaming the volume does not change it. */
   at: z.number(),
 });
 export type SetLabel = Readonly<z.infer<typeof setLabelSchema>>;
 
-/** What a new set is for. */
+/** Identifies a new copy and its volume. */
 export type SetNames = Pick<SetLabel, 'id' | 'volumeId' | 'domain' | 'name' | 'epoch'>;

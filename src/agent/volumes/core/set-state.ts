@@ -1,4 +1,7 @@
-/** Compares the sets on a cell's disk with the records. Nothing here deletes a set only because no record names it. */
+/**
+ * Compares the volume copies on a cell's disk with the records. A copy is never deleted just because no record
+ * references it.
+ */
 import {
   type AssignedVolume,
   type AssignedVolumes,
@@ -10,7 +13,7 @@ import { isSameVolume, volumeText } from '../../../model/volume-use.ts';
 import type { MountedSet } from '../../core/container.ts';
 import type { SetLabel } from './set-label.ts';
 
-/** A job needs a moment to get a set into the record after it has completed it. */
+/** Grace period for a job to add a completed copy to the record. */
 const settleMs = 60_000;
 
 export type Stamp = Partial<
@@ -30,38 +33,40 @@ export type Stamp = Partial<
   >
 >;
 
-/** Whether a stamp leaves the time in the label alone. People choose data by that time. */
+/** Whether a label update preserves the timestamp, which users rely on to choose between copies. */
 export const keepsAge = (stamp: Stamp): boolean =>
   Object.keys(stamp).every((key) => ['domain', 'name', 'filling', 'writtenBy'].includes(key));
 
-/** Whether the active copy has another name than the restored store knows. */
+/** Whether the active copy's volume name differs from the one in the restored store. */
 const isRenamed = (label: SetLabel, record: AssignedVolume): boolean =>
   record.isAsRestored === true && label.id === record.data && !isSameVolume(label, record);
 
-/** Whether the set has seen a later state than the record says. The store was restored, or the server's copy is old. */
+/** Whether the copy is newer than the record, because the store was restored or the server's replica is stale. */
 function isAhead(label: SetLabel, record: AssignedVolume): boolean {
   if (label.volumeId !== record.volumeId) return false;
   const isReplaced = label.id === record.data && label.replacedIn === record.epoch;
   return isReplaced || latestEpoch(label) > record.epoch || isRenamed(label, record);
 }
 
-/** Whether the set is to be deleted. One that was ever the active copy goes only if it is as the order expects. */
+/**
+ * Whether the copy should be deleted. One that was ever active must also meet the conditions of the discard request.
+ */
 export const isDiscarded = ({ discards }: AssignedVolumes, label: SetLabel): boolean =>
   discards.some(({ id, isCopy, ifEpoch = Infinity, ifNamed = volumeText(label) }) => {
     const isAsExpected = isCopy !== true && label.epoch <= ifEpoch && ifNamed === volumeText(label);
     return id === label.id && (isAsExpected || !(label.hasCounted || label.isAltered));
   });
 
-/** What the label of a set must learn from the record. Undefined: nothing. */
+/** Returns the update that brings a label in line with the record, or undefined if none is needed. */
 export function stampFor(label: SetLabel, record: AssignedVolume, cellId: string): Stamp | undefined {
   if (label.volumeId !== record.volumeId || !label.isComplete || isAhead(label, record)) return undefined;
   const { domain, name } = record;
   const stamp = epochStamp(label, record, cellId);
-  // A job may be rewriting the label of a spare, so a new name waits for its end.
+  // A job may be rewriting a spare's label, so defer the rename until it finishes.
   return isSameVolume(label, record) || record.hasJob ? stamp : { ...stamp, domain, name };
 }
 
-/** The writers of a set when this one starts. Undefined: the label has it already. */
+/** Returns the copy's writers with this one added, or undefined if the label already lists it. */
 export function writersWith(
   { writtenBy: writers = [] }: SetLabel,
   writer: DiskWriter,
@@ -72,7 +77,7 @@ export function writersWith(
   return [...writers.filter(({ lrp }) => lrp !== writer.lrp), writer].slice(-diskWritersMax);
 }
 
-/** The stamp for a set that has become the active copy, or has been replaced. Undefined: its label is up to date. */
+/** Returns the label update for a copy that has become active or been replaced, or undefined if it is up to date. */
 function epochStamp(label: SetLabel, record: AssignedVolume, cellId: string): Stamp | undefined {
   const isActive = record.home === cellId && record.data === label.id;
   if (isActive) {
@@ -86,10 +91,9 @@ function epochStamp(label: SetLabel, record: AssignedVolume, cellId: string): St
 }
 
 /**
- * Why no container may start on a volume of which this cell is the home. Undefined: the record and the disk agree, or
- * the volume is new.
- *
- * @param path of the active copy
+ * Explains why containers cannot start on a volume stored on this cell. Returns undefined if the record matches the
+ * disk, or the volume is new.
+ * @param path the directory of the active copy
  */
 export function disagreement(
   record: AssignedVolume,
@@ -122,8 +126,8 @@ function aheadText(label: SetLabel, record: AssignedVolume): string {
 }
 
 /**
- * Whether the set was the active copy of a volume of this name that has no record. The name alone is not enough: the
- * label of a volume that was just renamed still has it.
+ * Whether this was the active copy of a same-named volume that has no record. The name alone is not enough, because a
+ * just-renamed volume's label still has the old name.
  */
 const isEarlierDataOfName = (
   label: SetLabel,
@@ -134,7 +138,7 @@ const isEarlierDataOfName = (
   isSameVolume(label, record) &&
   !records.some(({ volumeId }) => volumeId === label.volumeId);
 
-/** Whether a container mounts a set that is no longer the active copy. An older record never says so. */
+/** Whether a container mounts a copy that is no longer active. A stale record never triggers this. */
 export function isCutOff(mounted: MountedSet, assigned: AssignedVolumes): boolean {
   const record = assigned.records.find(({ volumeId }) => volumeId === mounted.volumeId);
   if (record?.data === mounted.setId) return false;
@@ -145,7 +149,7 @@ export function isCutOff(mounted: MountedSet, assigned: AssignedVolumes): boolea
   return isRemoved || (record !== undefined && record.epoch > mounted.epoch);
 }
 
-/** Whether the set is incomplete, and no job will continue with it. */
+/** Whether the copy is incomplete and no job will resume it. */
 export function isAbandoned(label: SetLabel, { records }: AssignedVolumes): boolean {
   if (label.isComplete || label.hasCounted === true) return false;
   const record = records.find(({ volumeId }) => volumeId === label.volumeId);
@@ -156,7 +160,7 @@ const namesSet = ({ data, sets, spares }: AssignedVolume, id: string): boolean =
   data === id || spares.includes(id) || sets.some((set) => set.id === id);
 
 /**
- * Lists the sets that the records name and the disk lacks, and those on the disk that the records do not explain.
+ * Lists recorded copies that are missing from disk, and copies on disk that the records do not account for.
  * @param now in ms since 1970
  */
 export function notesOn(

@@ -1,4 +1,4 @@
-/** What tar is told, and what its answers mean. */
+/** Builds tar's arguments and parses its output. */
 import { SkepError } from '../../../base/core/errors.ts';
 
 export const tarFlags = ['--numeric-owner', '--xattrs', '--xattrs-include=*', '--acls', '--file=-'];

@@ -1,2 +1,2 @@
-/** The proxy has failed, and not the peer behind it. Viewers may read its message. */
+/** A failure of the proxy itself, as opposed to the destination. The message is safe to show to viewers. */
 export class ProxyError extends Error {}

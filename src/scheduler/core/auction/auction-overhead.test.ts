@@ -1,7 +1,4 @@
-/**
- * What each container takes of a cell beside what it asks for (Diego's proxy memory): it counts in what fits, in the
- * score and in what is reserved.
- */
+/** Tests that per-container memory overhead (Diego's proxy memory) affects fit, score and reservations. */
 import { describe, expect, test } from 'vitest';
 import {
   buildActual,
@@ -33,35 +30,35 @@ describe('[A.8 15] a proxy of 4 MB beside an LRP of 256', () => {
   test('fits into 260', () => {
     expect(auction([proxied(260)], many(1, 256)).placements).toHaveLength(1);
   });
-  test('does not fit into 259, for want of memory', () => {
+  test('does not fit into 259, and reports insufficient memory', () => {
     const [refused] = auction([proxied(259)], many(1, 256)).unplaced;
     expect(refused?.refusal).toMatchObject({
       message: 'insufficient resources: memory',
       nearest: { cellId: 'A', lacks: '1 MiB memory' },
     });
   });
-  test('a task pays it too: it has a container like any other (unlike Diego, whose tasks have no proxy)', () => {
+  test('also applies to tasks, unlike in Diego', () => {
     const task = buildTaskWork('job', 256);
     expect(auction([proxied(260)], [task]).placements).toHaveLength(1);
     expect(auction([proxied(259)], [task]).placements).toHaveLength(0);
   });
-  test('an unlimited container still needs room for its proxy', () => {
+  test('still needs capacity if the container has no memory limit', () => {
     expect(auction([proxied(3)], many(1, 0)).placements).toHaveLength(0);
     expect(auction([proxied(4)], many(1, 0)).placements).toHaveLength(1);
   });
 });
 
-test('[A.5] a batch reserves what it scored: ten of 96 and 4 fill 1,000, an eleventh does not fit', () => {
+test('[A.5] a batch reserves the overhead: only ten instances of 96 + 4 MB fit in 1,000', () => {
   const result = auction([proxied(1_000)], many(11, 96));
   expect([result.placements.length, result.unplaced.length]).toEqual([10, 1]);
 });
 
-test('[A.1] R counts the proxy: of two equal cells that with the smaller one wins, though its name comes later', () => {
+test('[A.1] of two otherwise equal cells, the one with less overhead wins', () => {
   const cells = [proxied(100, 8, 'A'), proxied(100, 2, 'B')];
   expect(auction(cells, many(1, 10)).placements[0]?.cellId).toBe('B');
 });
 
-test('[A.1] R is the mean of the used fractions after the placement, the proxy included, first and second time', () => {
+test('[A.1] the score R is the mean usage after each placement, including overhead', () => {
   const pool = createPool([proxied(100)]);
   const need = { memoryMb: 16, diskMb: 100, containers: 1 };
   const score = (): number => lrpBase(pool, { ...diegoWeights, starting: 0 })(0) + added(pool, 0, need);
@@ -70,7 +67,7 @@ test('[A.1] R is the mean of the used fractions after the placement, the proxy i
   expect(score()).toBeCloseTo((40 / 100 + 200 / 1_000 + 2 / 100) / 3, 12);
 });
 
-describe('beyond the auction', () => {
+describe('overhead outside the auction', () => {
   const web = buildDesired({ memoryMb: 96, diskMb: 0, instances: 2 });
   const on = (index: number) => buildActual({ index, state: 'RUNNING', cellId: 'A' });
   const state = buildState({
@@ -80,10 +77,10 @@ describe('beyond the auction', () => {
     cells: [buildCell('A', { overheadMemoryMb: 4, capacity: { memoryMb: 1_000 } })],
   });
 
-  test('what runs on a cell has taken it, instances and tasks alike', () => {
+  test("is included in a cell's usage for both instances and tasks", () => {
     expect(auctionCells(state)[0]?.used).toMatchObject({ memoryMb: 2 * 100 + 54, containers: 3 });
   });
-  test('what preemption gets back includes it', () => {
+  test('is included in the resources that preemption frees', () => {
     const settings = { ...buildState({}).settings?.value, v: 1, preemption: true } as never;
     const preempting = buildState({
       desired: [web],
@@ -93,18 +90,18 @@ describe('beyond the auction', () => {
     });
     expect(auctionCells(preempting)[0]?.evictable?.[0]?.resources.memoryMb).toBe(100);
   });
-  test('a plan takes and gives it back', () => {
+  test('is reserved and released in plans', () => {
     const [work] = many(1, 96) as [LrpWork];
     const after = withWork(proxied(1_000), [work], 1);
     expect(after.used.memoryMb).toBe(100);
     expect(withoutInstance(after, work).used.memoryMb).toBe(0);
   });
-  test('the proofs of what a loss leaves agree with the auction', () => {
+  test('is included when simulating a cell loss', () => {
     const displaced = new DisplacedSum();
     displaced.add(many(11, 96));
     expect(plainOutcome([proxied(1_000)], displaced)).toEqual({ unplaced: 1, reason: 'memory' });
   });
-  test('a move takes it from one cell and adds it to the other', () => {
+  test('moves with an instance in a rebalance', () => {
     const full = { ...proxied(1_000), used: { memoryMb: 200, diskMb: 0, containers: 2 } };
     const cells = [
       { ...full, instancesByProcess: new Map([[many(1, 96)[0]?.guid as never, 2]]) },

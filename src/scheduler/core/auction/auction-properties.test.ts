@@ -1,4 +1,4 @@
-/** What holds for every auction, whatever the cells and the work: generated, and compared with a plain scan. */
+/** Property tests for the auction, comparing it with a brute-force scan on generated input. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { buildAuctionCell, noRules } from '../../../../test/kit/builders.ts';
@@ -64,8 +64,8 @@ const workArbitrary: fc.Arbitrary<Work[]> = fc.array(
 );
 
 /**
- * Plays a result back over a plain scan of all cells: returns the first piece of work that was not given to
- * (one of) the best cells at its turn, or was refused although there was one.
+ * Replays the result against a brute-force scan. Returns the first workload that did not get a best cell, or was
+ * rejected although one was available.
  */
 function firstMistake(cells: readonly AuctionCell[], work: readonly Work[]): string | undefined {
   const result = auction(cells, work);
@@ -123,7 +123,7 @@ function score(cell: LiveCell, item: Work): number {
 const check = (holds: (cells: AuctionCell[], work: Work[]) => void, numRuns = 300) =>
   fc.assert(fc.property(cellsArbitrary, workArbitrary, holds), { numRuns });
 
-test('every piece of work is placed or refused, exactly once', () => {
+test('places or rejects every workload exactly once', () => {
   check((cells, work) => {
     const { placements, unplaced } = auction(cells, work);
     const keys = [...placements, ...unplaced].map((item) => workKey(item.work));
@@ -131,7 +131,7 @@ test('every piece of work is placed or refused, exactly once', () => {
   });
 });
 
-test('no cell is promised more than it has, and no unusable one anything', () => {
+test('never overcommits a cell or uses an unusable one', () => {
   check((cells, work) => {
     const taken = new Map<string, Resources>();
     const byId = new Map(cells.map((cell) => [cell.cellId, cell]));
@@ -149,19 +149,19 @@ test('no cell is promised more than it has, and no unusable one anything', () =>
       if (more === undefined) continue;
       expect(cell.unusable).toBeUndefined();
       const left = subtractResources(cell.capacity, addResources(cell.used, more));
-      // What was over-committed before, in a resource that the work does not need, may stay so.
+      // A resource that was already overcommitted may stay so if the workload does not need it.
       for (const name of resourceNames) if (more[name] > 0) expect(left[name]).toBeGreaterThanOrEqual(0);
     }
   });
 });
 
-test('every placement is as good as a plain scan of all cells would find, every refusal as justified', () => {
+test('every placement and rejection agrees with a brute-force scan', () => {
   check((cells, work) => {
     expect(firstMistake(cells, work)).toBeUndefined();
   }, 1_000);
 });
 
-test('the outcome depends neither on the order of cells nor on that of work, nor on what need not be looked for', () => {
+test('the result does not depend on input order or on optimization hints', () => {
   check((cells, work) => {
     const unrepeated = [...new Map(work.map((item) => [workKey(item), item])).values()];
     const result = auction(cells, unrepeated);
@@ -173,7 +173,7 @@ test('the outcome depends neither on the order of cells nor on that of work, nor
   });
 });
 
-test('instances of one process are never doubled up while a cell of that zone without one has room', () => {
+test("never colocates an LRP's instances while another cell in the zone has capacity and none of them", () => {
   check((cells, work) => {
     const { placements } = auction(
       cells.map((cell) => ({ ...cell, unusable: undefined, instancesByProcess: new Map() })),
@@ -204,7 +204,7 @@ test('instances of one process are never doubled up while a cell of that zone wi
   });
 });
 
-test('caps on starting containers hold, in the cluster and on each cell, and nothing is refused below them', () => {
+test('enforces cluster and per-cell start limits only when they are set', () => {
   const caps = fc.record({ all: fc.integer({ min: 0, max: 12 }), each: fc.integer({ min: 0, max: 4 }) });
   fc.assert(
     fc.property(cellsArbitrary, workArbitrary, caps, (cells, work, { all, each }) => {

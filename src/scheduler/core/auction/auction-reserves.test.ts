@@ -21,7 +21,7 @@ test.each([
   expect(hostsOf(buildLrpWork('web', 0, memoryMb))).toEqual(hosts);
 });
 
-test('avoiding the reservation does not take the only room for other work', () => {
+test('avoiding the reservation does not use up the only capacity for another workload', () => {
   const pinned = buildLrpWork('pinned', 0, 20, 1, { home: 'busy' as CellId });
   expect(hostsOf(buildLrpWork('web', 0, 40), pinned)).toEqual(['standby', 'busy']);
 });

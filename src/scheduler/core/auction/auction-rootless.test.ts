@@ -1,4 +1,4 @@
-/** A cell without root gets only the tasks that it can run as they are written. */
+/** Tests that a rootless cell only gets tasks that it can run as specified. */
 import { expect, test } from 'vitest';
 import { buildAuctionCell, buildLrpWork, buildTask } from '../../../../test/kit/builders.ts';
 import type { Work } from '../../../model/auction.ts';
@@ -23,14 +23,14 @@ test.each<[string, Work]>([
   ['service networking and firewall rules', task({ networks: [{ name: 'shared' }] })],
   ['ownership of secrets and files', task({ secrets: [{ ...secret, uid: 70 }] })],
   ['privileged containers', task({ privileged: true })],
-])('it gets no work with %s, and the refusal says so', (lacked, work) => {
+])('a rootless cell rejects workloads that need %s, with a reason', (lacked, work) => {
   const { placements, unplaced } = auction([hpc()], [work]);
   expect(placements).toEqual([]);
   expect(unplaced[0]?.refusal.cause?.code).toBe('rootless');
   expect(unplaced[0]?.refusal.nearest?.lacks).toContain(`root privileges, required for ${lacked}`);
 });
 
-test('each task of one auction is judged by its own needs', () => {
+test('checks each task in an auction against its own requirements', () => {
   const work = [
     task({ memoryMb: 8 }, 'memory'),
     task({ cpuMilli: 500 }, 'cpu'),
@@ -44,14 +44,14 @@ test('each task of one auction is judged by its own needs', () => {
   expect(placed(hpc(['cpu']))).toEqual(['memory', 'plain']);
 });
 
-test('no work can ask for the tag that keeps older leaders away, and only a whole presence loses it', () => {
+test('the rootless tag cannot be requested, and is only ignored if the presence has the rootless field', () => {
   expect(placementSchema.safeParse({ tags: [rootlessTag] }).success).toBe(false);
   const requiredTags = ['hpc', rootlessTag];
   expect(requiredTagsOf({ requiredTags, rootless: { unlimited: [] } })).toEqual(['hpc']);
   expect(requiredTagsOf({ requiredTags })).toEqual(requiredTags);
 });
 
-test('root is the reason only when the work chooses that cell', () => {
+test('reports rootless as the cause only if the workload targets that cell', () => {
   const cells = [
     buildAuctionCell('h1'),
     buildAuctionCell('hpc', { rootless: { unlimited: [] }, runtimes: ['kata'] }),

@@ -1,7 +1,4 @@
-/**
- * What holds for every auction with placement rules: generated cells and work, and each outcome compared with
- * a naive second implementation that looks at every cell.
- */
+/** Property tests for placement rules, comparing the auction with a naive implementation that scans every cell. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { buildAuctionCell, noRules } from '../../../../test/kit/builders.ts';
@@ -90,7 +87,7 @@ const workArbitrary: fc.Arbitrary<Work[]> = fc
     }),
   );
 
-/** A cell as the naive implementation keeps it. */
+/** A cell's state in the naive implementation. */
 interface Live {
   readonly cell: AuctionCell;
   used: AuctionCell['used'];
@@ -142,7 +139,10 @@ const hasRoom = ({ cell, used }: Live, { resources }: Work): boolean =>
 const takenOn = ({ overheadMemoryMb = 0 }: AuctionCell, need: Resources): Resources =>
   withOverhead(need, overheadMemoryMb);
 
-/** Lower is better: who is not heard last of all, a last resort, no label then, then the value with fewer, the zone with fewer, the lower score. */
+/**
+ * Sort key, lowest first. In order: unresponsive, last resort, missing label, instances with the label value, instances
+ * in the zone, score.
+ */
 function worthOf(all: readonly Live[], live: Live, work: Work, unheard: ReadonlySet<CellId>): number[] {
   const taken = takenOn(live.cell, work.resources);
   const added = fill(addResources(live.used, taken), fillPerUnit(live.cell.capacity));
@@ -172,7 +172,7 @@ function compare(a: readonly number[], b: readonly number[]): number {
   return place < 0 ? 0 : (a[place] ?? 0) - (b[place] ?? 0);
 }
 
-/** The first piece of work that was not given one of the best cells, or was refused although there was one. */
+/** Returns the first workload that did not get a best cell, or was rejected although one was available. */
 function firstMistake(
   cells: readonly AuctionCell[],
   work: readonly Work[],
@@ -212,7 +212,7 @@ function settle(live: Live, item: Work): void {
 const check = (holds: (cells: AuctionCell[], work: Work[]) => void, numRuns: number) =>
   fc.assert(fc.property(cellsArbitrary, workArbitrary, holds), { numRuns });
 
-test('no rule is broken, no cell over-committed, and every choice is the best one at its turn', () => {
+test('obeys all rules, overcommits no cell and always picks the best available cell', () => {
   check((cells, work) => {
     expect(firstMistake(cells, work)).toBeUndefined();
   }, 3_000);
@@ -222,7 +222,7 @@ const unheardArbitrary = fc
   .subarray(['cell-0', 'cell-1', 'cell-2', 'cell-3'])
   .map((some): ReadonlySet<CellId> => new Set(some as CellId[]));
 
-test('the same with cells that are not heard, which come last of all; no more is refused for them', () => {
+test('ranks unresponsive cells last without rejecting more workloads', () => {
   const holds = (cells: AuctionCell[], work: Work[], unheard: ReadonlySet<CellId>): void => {
     expect(firstMistake(cells, work, unheard)).toBeUndefined();
     const options = { ...diegoOptions, unheard };
@@ -233,14 +233,14 @@ test('the same with cells that are not heard, which come last of all; no more is
   fc.assert(fc.property(cellsArbitrary, workArbitrary, unheardArbitrary, holds), { numRuns: 500 });
 });
 
-test('the outcome, its explanations included, depends neither on the order of cells nor on that of work', () => {
+test('the result and its explanations do not depend on input order', () => {
   check((cells, work) => {
     const result = auction(cells, work);
     expect(auction(cells.toReversed(), work.toReversed())).toEqual(result);
   }, 300);
 });
 
-test('every refusal says why, counts each cell under something, and tells what would help', () => {
+test('every rejection has a message, accounts for each cell and suggests a fix', () => {
   check((cells, work) => {
     for (const { refusal } of auction(cells, work).unplaced) {
       expect(refusal.message).not.toBe('');
@@ -252,7 +252,7 @@ test('every refusal says why, counts each cell under something, and tells what w
   }, 500);
 });
 
-test('many values of a label are walked as one ranking and give what short walks do', () => {
+test('spreading over many label values agrees with the naive implementation', () => {
   const racks = Array.from({ length: 12 }, (_, i) => `r${i}`);
   const manyRacks = fc.array(
     fc.record({ rack: fc.constantFrom(...racks), used: fc.integer({ max: 60, min: 0 }) }),
@@ -289,7 +289,7 @@ test('many values of a label are walked as one ranking and give what short walks
   );
 });
 
-test('preemption stops only strictly lower priorities, none twice, enough for who needs the room, and no more', () => {
+test('preemption evicts only lower priorities, none twice, and no more than needed', () => {
   const victim = fc.record({
     priority: fc.integer({ min: -3, max: 3 }),
     memoryMb: fc.integer({ min: 1, max: 40 }),
@@ -337,7 +337,7 @@ test('preemption stops only strictly lower priorities, none twice, enough for wh
           expect(one?.priority).toBeLessThan(by.priority);
         }
         if (cell === undefined) continue;
-        // Never more than it needs: without any one of them there would not be enough.
+        // The set is minimal: sparing any one victim would not free enough.
         const sizes = stopped.map((one) => one?.resources.memoryMb ?? 0);
         const sum = sizes.reduce((total, size) => total + size, 0);
         expect(sum - Math.min(...sizes)).toBeLessThan(by.resources.memoryMb);

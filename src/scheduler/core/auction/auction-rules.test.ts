@@ -1,4 +1,4 @@
-/** Placement rules one by one: what each filter lets through, what it says, and what it says would help. */
+/** Tests each placement rule's filter, error message and suggested fix. */
 import { describe, expect, test } from 'vitest';
 import { buildAuctionCell, buildLrpWork, buildTaskWork } from '../../../../test/kit/builders.ts';
 import type { AuctionCell, AuctionResult, Evictable, LrpWork, Work } from '../../../model/auction.ts';
@@ -19,11 +19,11 @@ const cells = (...ids: string[]) => ids.map((id) => buildAuctionCell(id));
 
 describe('operating system and architecture', () => {
   const windows = buildAuctionCell('C', { zone: 'C-zone', os: 'windows' });
-  test('[A.8 5] [diego 305] the only cell that has what the root file system needs gets it', () => {
+  test('[A.8 5] [diego 305] places a workload on the only cell with the required OS', () => {
     const mixed = [...cells('A', 'B'), windows];
     expect(where(auction(mixed, [lrp('web', 0, { os: 'windows' })]))).toEqual({ 'lrp/web/0': 'C' });
   });
-  test('[A.8 12] an LRP and a task for an unknown root file system fail alone, with what they asked for', () => {
+  test('[A.8 12] rejects only the workloads with an unknown platform, and reports what they requested', () => {
     const task = { ...buildTaskWork('job', 1), rules: rules({ arch: 'mips' }) };
     const result = auction(cells('A'), [
       lrp('nope', 0, { os: 'plan9', arch: 'arm64' }),
@@ -75,29 +75,32 @@ describe('placement tags', () => {
     [['oink', 'kakaaaaa'], 'found no compatible cell with placement tags "oink" and "kakaaaaa"'],
     [['x', 'y', 'z'], 'found no compatible cell with placement tags "x", "y" and "z"'],
     [['x'], 'found no compatible cell with placement tag "x"'],
-  ])('[A.8 7] [diego 299] %j is refused in Diego’s words', (tags, message) => {
+  ])("[A.8 7] [diego 299] rejects %j with Diego's message", (tags, message) => {
     expect(refusals(auction(zoo, [lrp('web', 0, { tags })]))[0]?.message).toBe(message);
   });
-  test('work without tags is told that every cell requires some', () => {
+  test('suggests a tag for an untagged workload if every cell requires one', () => {
     const [refusal] = refusals(auction([tagged('a', ['gpu'])], [lrp('web', 0, {})]));
     expect(refusal).toMatchObject({
       message: 'found no compatible cell with no placement tags',
       change: 'add tag "gpu" to the workload',
     });
   });
-  /** Rows: what the cell has; columns: what the work asks for. */
+  /** Each row has a cell's required and optional tags, then the tag sets that it accepts. */
   test.each([
     ['nothing', [], [], [[]]],
     ['required foo, bar', ['foo', 'bar'], [], [['foo', 'bar']]],
     ['optional foo', [], ['foo'], [[], ['foo']]],
     ['required foo, optional bar', ['foo'], ['bar'], [['foo'], ['foo', 'bar']]],
-  ])('[diego 300] a cell with %s takes exactly what it should', (_name, required, optional, taken) => {
-    const asked = [[], ['foo'], ['bar'], ['foo', 'bar']];
-    const cell = tagged('a', required, optional);
-    const placed = asked.filter((tags) => auction([cell], [lrp('w', 0, { tags })]).placements.length > 0);
-    expect(placed).toEqual(taken);
-  });
-  test('the most specific reason wins: a cell that fails only the tags counts for more than one without drivers', () => {
+  ])(
+    '[diego 300] a cell with %s accepts exactly the matching tag sets',
+    (_name, required, optional, taken) => {
+      const asked = [[], ['foo'], ['bar'], ['foo', 'bar']];
+      const cell = tagged('a', required, optional);
+      const placed = asked.filter((tags) => auction([cell], [lrp('w', 0, { tags })]).placements.length > 0);
+      expect(placed).toEqual(taken);
+    },
+  );
+  test('reports the most specific reason, preferring missing tags to missing drivers', () => {
     const mixed = [buildAuctionCell('a'), buildAuctionCell('b', { volumeDrivers: ['nfs'] })];
     const [refusal] = refusals(auction(mixed, [lrp('w', 0, { volumeDrivers: ['nfs'], tags: ['gpu'] })]));
     expect(refusal).toMatchObject({
@@ -109,7 +112,7 @@ describe('placement tags', () => {
   });
 });
 
-test('an OCI runtime that no cell has is named', () => {
+test('reports an OCI runtime that no cell has', () => {
   const [refusal] = refusals(auction(cells('a'), [lrp('w', 0, { runtime: 'runsc' })]));
   expect(refusal?.message).toBe('found no compatible cell with OCI runtime "runsc"');
 });
@@ -125,13 +128,13 @@ describe('a sticky index', () => {
   test.each([
     ['is down', cells('a')],
     ['is unschedulable: no engine', [...cells('a'), buildAuctionCell('b', { unusable: 'no engine' })]],
-  ])('whose home %s waits for it and says so', (state, some) => {
+  ])('waits with a reason if its home %s', (state, some) => {
     expect(refusals(auction(some, [lrp('db', 0, { sticky: true }, { home })]))[0]).toMatchObject({
       message: `found no compatible cell: it is pinned to its data on host b, which ${state}`,
       change: 'bring host b back',
     });
   });
-  test('whose home is full is told what is short there', () => {
+  test('reports the missing resources if its home is full', () => {
     const full = buildAuctionCell('b', { used: { memoryMb: 95, diskMb: 0, containers: 0 } });
     expect(
       refusals(auction([...cells('a'), full], [lrp('db', 0, { sticky: true }, { home })]))[0],
@@ -143,7 +146,7 @@ describe('a sticky index', () => {
 });
 
 describe('neighbours', () => {
-  test('same cell as: goes where the other runs, also when that is placed in the same batch', () => {
+  test('sameCellAs colocates with the other LRP, even within the same batch', () => {
     const work = [lrp('a-side', 0, { sameCellAs: 'main' }), lrp('main', 0, {})];
     const placed = where(auction(cells('a', 'b', 'c'), work));
     expect(placed['lrp/a-side/0']).toBe(placed['lrp/main/0']);
@@ -151,22 +154,22 @@ describe('neighbours', () => {
       message: 'found no compatible cell: no eligible host runs an instance of "main"',
     });
   });
-  test('two that wait for each other are both refused, and nothing hangs', () => {
+  test('rejects both LRPs in a sameCellAs cycle without hanging', () => {
     const ring = [lrp('x', 0, { sameCellAs: 'y' }), lrp('y', 0, { sameCellAs: 'x' })];
     expect(refusals(auction(cells('a'), ring))).toHaveLength(2);
   });
-  test('not with: avoids the other, and the other avoids it', () => {
+  test('notWith applies in both directions', () => {
     const work = [lrp('loner', 0, { notWith: ['noisy'] }), lrp('noisy', 0, {}), lrp('noisy', 1, {})];
     const placed = where(auction(cells('a', 'b'), work));
     expect([placed['lrp/noisy/0'], placed['lrp/noisy/1']]).not.toContain(placed['lrp/loner/0']);
     const [refusal] = refusals(auction(cells('a'), work));
     expect(refusal).toMatchObject({ counts: { 'not with': 1 } });
   });
-  test('not with: what runs already keeps its enemies off by `repels`', () => {
+  test('notWith on a running instance excludes other LRPs through `repels`', () => {
     const guarded = buildAuctionCell('a', { repels: new Set(['noisy' as ProcessGuid]) });
     expect(where(auction([guarded, ...cells('b')], [lrp('noisy', 0, {})]))).toEqual({ 'lrp/noisy/0': 'b' });
   });
-  test('max per cell counts those that run and those of this batch', () => {
+  test('maxPerCell counts both running instances and those in the batch', () => {
     const one = buildAuctionCell('a', { instancesByProcess: running('web') });
     const work = [0, 1, 2, 3].map((index) => lrp('web', index, { maxPerCell: 2 }));
     const result = auction([one, ...cells('b')], work);
@@ -175,7 +178,7 @@ describe('neighbours', () => {
       'found no compatible cell: every eligible host already runs the maximum number of instances of "web" (2 per host)',
     );
   });
-  test('a fixed host port is given once a cell', () => {
+  test('assigns a fixed host port at most once per cell', () => {
     const taken = buildAuctionCell('a', { fixedPorts: new Set([80]) });
     const work = [0, 1].map((index) => lrp('edge', index, {}, { fixedPorts: [80] }));
     const result = auction([taken, ...cells('b')], work);
@@ -196,7 +199,7 @@ describe('spread by a label', () => {
     const some = [rack('a', 'az1'), ...['b', 'c', 'd', 'e'].map((id) => rack(id, 'az2'))];
     expect(countsOf(some, auction(some, spread(8)))).toEqual([4, 1, 1, 1, 1]);
   });
-  test('[swarmkit] nested preferences: 12 instances over values of the label first, zones within, cells last', () => {
+  test('[swarmkit] nested preferences: spreads 12 instances by label, then zone, then cell', () => {
     const small = buildAuctionCell('a', {
       zone: 'rack-1',
       labels: { rack: 'az1' },
@@ -223,7 +226,7 @@ describe('spread by a label', () => {
   });
 });
 
-test('[swarmkit] HA: 18 and 2 on five cells: three have four, two have three, and the two go there', () => {
+test('[swarmkit] HA: spreads 18 instances over five cells, then places two more on the emptiest', () => {
   const five = cells('a', 'b', 'c', 'd', 'e');
   const first = auction(
     five,
@@ -244,20 +247,20 @@ test('[swarmkit] HA: 18 and 2 on five cells: three have four, two have three, an
 
 describe('a cell on which an LRP keeps crashing', () => {
   const lastResort = new Set(['a' as CellId]);
-  test('[swarmkit] is pushed back: the next instance goes elsewhere, though that cell is fuller', () => {
+  test('[swarmkit] is avoided even if the other cell is fuller', () => {
     const busy = buildAuctionCell('b', { used: { memoryMb: 80, diskMb: 80, containers: 80 } });
     expect(where(auction([...cells('a'), busy], [lrp('web', 0, {}, { lastResort })]))).toEqual({
       'lrp/web/0': 'b',
     });
   });
-  test('is pushed back also where its zone has fewer instances, and where the other cell has one already', () => {
+  test('is avoided even at the expense of zone and cell spreading', () => {
     const other = buildAuctionCell('b', { zone: 'y', instancesByProcess: running('web') });
     const faulty = buildAuctionCell('a', { zone: 'x' });
     expect(where(auction([faulty, other], [lrp('web', 1, {}, { lastResort })]))).toEqual({
       'lrp/web/1': 'b',
     });
   });
-  test('takes it when no other can: pushed back is not forbidden', () => {
+  test('is still used if no other cell is available', () => {
     const full = buildAuctionCell('b', { used: { memoryMb: 95, diskMb: 0, containers: 0 } });
     const result = auction([...cells('a'), full], [lrp('web', 0, {}, { lastResort })]);
     expect(where(result)).toEqual({ 'lrp/web/0': 'a' });
@@ -270,34 +273,34 @@ describe('a cell on which an LRP keeps crashing', () => {
     const work = lrp('db', 0, { sticky: true }, { lastResort, home: 'a' as CellId });
     expect(where(auction(cells('a', 'b'), [work]))).toEqual({ 'lrp/db/0': 'a' });
   });
-  test('is as good as any for other LRPs', () => {
+  test('is not penalized for other LRPs', () => {
     const result = auction(cells('a', 'b'), [lrp('web', 0, {}, { lastResort }), lrp('api', 0, {})]);
     expect(where(result)).toEqual({ 'lrp/web/0': 'b', 'lrp/api/0': 'a' });
   });
 });
 
-describe('a cell that the leader does not hear', () => {
+describe('a cell that does not respond to the leader', () => {
   const unheard = new Set(['a'] as CellId[]);
   const place = (all: AuctionCell[], work: Work[], silent: ReadonlySet<CellId> = unheard) =>
     where(auction(all, work, { ...diegoOptions, unheard: silent }));
   const full = buildAuctionCell('b', { used: { memoryMb: 95, diskMb: 0, containers: 0 } });
-  test('takes nothing that another cell takes, be it LRP or task, emptier or not', () => {
+  test('gets no LRP or task that fits elsewhere, even if it is emptier', () => {
     const busy = buildAuctionCell('b', { used: { memoryMb: 50, diskMb: 50, containers: 50 } });
     expect(place([...cells('a'), busy], [lrp('web', 0, {}), buildTaskWork('job', 1)])).toEqual({
       'lrp/web/0': 'b',
       'task/job': 'b',
     });
   });
-  test('comes after one where the LRP keeps crashing: that one is there', () => {
+  test('ranks below a responsive cell on which the LRP keeps crashing', () => {
     const lastResort = new Set(['b'] as CellId[]);
     expect(place(cells('a', 'b'), [lrp('web', 0, {}, { lastResort })])).toEqual({ 'lrp/web/0': 'b' });
   });
-  test('takes what nothing else takes, and what has its volume there', () => {
+  test('gets workloads that fit nowhere else or are pinned to it', () => {
     expect(place([...cells('a'), full], [lrp('web', 0, {})])).toEqual({ 'lrp/web/0': 'a' });
     const work = lrp('db', 0, { sticky: true }, { home: 'a' as CellId });
     expect(place(cells('a', 'b'), [work])).toEqual({ 'lrp/db/0': 'a' });
   });
-  test('is as good as any when the leader hears none', () => {
+  test('is not penalized if all cells are unresponsive', () => {
     const work = [0, 1].map((index) => lrp('web', index, {}));
     const all = new Set(['a', 'b'] as CellId[]);
     expect(place(cells('a', 'b'), work, all)).toEqual(place(cells('a', 'b'), work, new Set()));
@@ -306,7 +309,7 @@ describe('a cell that the leader does not hear', () => {
 
 describe('settings', () => {
   const options = (change: object) => auctionOptions(brainSettingsSchema.parse({ v: 1, ...change }));
-  test('a cap on starting containers per cell sends the rest elsewhere, then refuses it', () => {
+  test('a per-cell start limit spills instances to other cells, then rejects the rest', () => {
     const work = [0, 1, 2].map((index) => lrp('web', index, {}));
     const result = auction(cells('a', 'b'), work, options({ maxStartingPerCell: 1 }));
     expect(where(result)).toEqual({ 'lrp/web/0': 'a', 'lrp/web/1': 'b' });
@@ -322,15 +325,15 @@ describe('settings', () => {
   });
 });
 
-test("a refusal for memory names what Swarm's containers take", () => {
+test('a memory placement error mentions the memory used by Swarm', () => {
   const cell = buildAuctionCell('a', { used: { memoryMb: 95, diskMb: 0, containers: 0 }, swarmMb: 512 });
   expect(refusals(auction([cell], [lrp('web', 0, {})]))[0]?.change).toBe(
     'free 5 MiB memory on a, or reduce the requested resources by that amount. Docker Swarm containers use 512 MiB memory on a',
   );
 });
 
-describe('cells out of use', () => {
-  test('the smallest change is to take back what an operator did', () => {
+describe('unschedulable cells', () => {
+  test('suggests uncordoning a cell only if it has enough capacity', () => {
     const full = buildAuctionCell('a', { used: { memoryMb: 95, diskMb: 0, containers: 0 } });
     const unusable = 'cordoned by ann';
     const cordoned = buildAuctionCell('b', { unusable, undo: 'skep host uncordon b' });
@@ -365,11 +368,11 @@ describe('priorities', () => {
     const work = [lrp('web', 0, {}), lrp('vip', 3, {}, { priority: 1 })];
     expect(where(auction(small, work))).toEqual({ 'lrp/vip/3': 'a' });
   });
-  test('without preemption nothing is displaced', () => {
+  test('evicts nothing without preemption', () => {
     const full = { ...holding('a', low('web', 0, 100)), evictable: undefined };
     expect(auction([full], [vip(0)]).evictions).toEqual([]);
   });
-  test('the fewest are displaced, only strictly lower ones, and the work waits for their room', () => {
+  test('evicts the fewest strictly lower-priority instances, and waits for them to stop', () => {
     const a = holding('a', low('p', 0, 20), low('q', 0, 30), low('r', 0, 50));
     const b = holding('b', low('s', 10, 100));
     const result = auction([a, b], [vip(0)]);
@@ -378,18 +381,18 @@ describe('priorities', () => {
     expect(refusals(result)[0]?.message).toBe('waiting for lower-priority instances to stop on host a');
     expect(auction([b], [vip(0)]).evictions).toEqual([]);
   });
-  test('of equally many the least important goes', () => {
+  test('breaks ties by evicting the lowest priority', () => {
     expect(
       evicted(auction([holding('a', low('p', 5, 50)), holding('b', low('q', 1, 50))], [vip(0)])),
     ).toEqual(['q on b']);
   });
-  test('what leaves already is waited for, by one only; the next displaces more', () => {
+  test('only one workload waits for an already stopping instance, and the next evicts another', () => {
     const cell = holding('a', low('gone', 0, 50, true), low('p', 0, 50));
     expect(evicted(auction([cell], [vip(0)]))).toEqual([]);
     expect(evicted(auction([cell], [vip(0), vip(1)]))).toEqual(['p on a']);
     expect(evicted(auction([cell], [vip(0), vip(1), vip(2)]))).toEqual(['p on a']);
   });
-  test('room that was promised goes to nobody else', () => {
+  test('does not give capacity reserved by preemption to other workloads', () => {
     const cell = buildAuctionCell('a', {
       evictable: [low('p', 0, 60)],
       used: { memoryMb: 60, diskMb: 0, containers: 1 },

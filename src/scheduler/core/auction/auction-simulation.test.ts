@@ -1,6 +1,6 @@
 /**
- * Diego's auction simulation, all 37 specs. Stricter than Diego's in one point: deviance is taken over all cells, not
- * over those that won something.
+ * All 37 specs of Diego's auction simulation. One check is stricter: deviance is measured over all cells, not just the
+ * winners.
  */
 import { describe, expect, test } from 'vitest';
 import { buildAuctionCell, buildLrpWork } from '../../../../test/kit/builders.ts';
@@ -12,7 +12,7 @@ import { diegoWeights } from './scoring.ts';
 
 const cellName = (number: number): string => `REP-${String(number).padStart(3, '0')}`;
 
-/** Cells 1 … count in two zones; `preload` instances of 1 MB, each of a process of its own, on each. */
+/** Creates `count` cells in two zones, each preloaded with 1 MB instances of distinct LRPs. */
 function cellsOf(count: number, preload: (number: number) => number = () => 0): AuctionCell[] {
   return Array.from({ length: count }, (_, place) => {
     const number = place + 1;
@@ -27,7 +27,7 @@ function cellsOf(count: number, preload: (number: number) => number = () => 0): 
   });
 }
 
-/** Each of a process of its own, its index rising, as in Diego's suite. */
+/** Creates instances of distinct LRPs with increasing indexes, as in Diego's suite. */
 const unique = (count: number, memoryMb = 1): LrpWork[] =>
   Array.from({ length: count }, (_, i) => buildLrpWork(`unique-${memoryMb}-${i}`, i, memoryMb));
 
@@ -89,7 +89,7 @@ describe('bin packing', () => {
     },
   );
 
-  test('[A.7 6] the counts at weight 0.25 are those of our port of Diego', () => {
+  test('[A.7 6] the counts at weight 0.25 match our port of Diego', () => {
     const cells = cellsOf(10);
     const counts = countsOf(cells, auction(cells, unique(40), packed(0.25)));
     expect(counts.filter((_, i) => i % 2 === 0)).toEqual([5, 4, 4, 4, 3]);
@@ -107,7 +107,7 @@ describe('bin packing', () => {
 });
 
 describe('large cold start', () => {
-  /** In each size half unique and half over four processes, shuffled. */
+  /** Builds a shuffled mix. For each size, half the instances are of distinct LRPs and half are spread over four. */
   function mixture(parts: readonly (readonly [count: number, memoryMb: number])[], seed: number): LrpWork[] {
     const rng = seededRng(seed);
     const work = parts.flatMap(([count, memoryMb]) => {
@@ -129,20 +129,23 @@ describe('large cold start', () => {
   test.each([
     [29, 25, [1_800, 200, 50]],
     [30, 100, [7_200, 800, 200]],
-  ] as const)('[A.7 %i] %i cells at 96 %% of their memory take everything', (number, cellCount, counts) => {
-    const cells = cellsOf(cellCount);
-    const work = mixture(
-      [
-        [counts[0], 1],
-        [counts[1], 2],
-        [counts[2], 4],
-      ],
-      number,
-    );
-    const result = auction(cells, work);
-    expect(result.unplaced).toEqual([]);
-    expect(deviance(countsOf(cells, result))).toBeLessThanOrEqual(10);
-  });
+  ] as const)(
+    '[A.7 %i] %i cells fit a batch that needs 96 %% of their memory',
+    (number, cellCount, counts) => {
+      const cells = cellsOf(cellCount);
+      const work = mixture(
+        [
+          [counts[0], 1],
+          [counts[1], 2],
+          [counts[2], 4],
+        ],
+        number,
+      );
+      const result = auction(cells, work);
+      expect(result.unplaced).toEqual([]);
+      expect(deviance(countsOf(cells, result))).toBeLessThanOrEqual(10);
+    },
+  );
 });
 
 describe('imbalanced start', () => {
@@ -185,7 +188,7 @@ describe('the Watters demo', () => {
   );
 });
 
-test('[A.7 37] on one small cell the large first instance wins, its second loses', () => {
+test("[A.7 37] on one small cell, a large LRP's first instance is placed and its second is not", () => {
   const cells = cellsOf(1);
   const small = Array.from({ length: 80 }, (_, i) => buildLrpWork(`small-${i}`, 0, 1));
   const result = auction(cells, [...small, ...same('red', 2, 50)]);

@@ -1,4 +1,4 @@
-/** Turns the result of an auction into writes, and into lines of the event log. */
+/** Converts an auction result into writes and events. */
 import type { ClaimTerms } from '../../../model/actual-lrp.ts';
 import type { Eviction, LrpWork, Placement } from '../../../model/auction.ts';
 import type { ClusterEvent } from '../../../model/event.ts';
@@ -36,7 +36,7 @@ export function placedMutation(
   return withVolumes(state, whole(claim, waiting, context.now), placement, context);
 }
 
-/** The number comes from the work, because the auction has checked the room for that definition. */
+/** Uses the workload's definition number, because the auction checked capacity for that definition. */
 function termsOf(state: ClusterState, work: LrpWork): ClaimTerms {
   const { guid, rules, isOnEveryCell } = work;
   const sticky = rules.sticky || isOnEveryCell;
@@ -55,7 +55,7 @@ const whole = (mutation: Mutation, { replace }: Waiting, now: Millis): Mutation 
 export const replacesOf = (written: readonly (Placed | Refused)[]): DecisionOf<'replace'>[] =>
   written.flatMap(({ waiting }) => waiting.replace ?? []);
 
-/** Lines for refusals that were written. */
+/** Returns the events for committed placement failures. */
 export function refusedEvents(written: readonly Refused[], now: Millis): ClusterEvent[] {
   const unplaced = (isMeant: (item: Refused) => boolean) =>
     written.filter(isMeant).map(({ waiting, refusal }) => ({ work: waiting.work, refusal }));
@@ -72,7 +72,7 @@ export function refusedEvents(written: readonly Refused[], now: Millis): Cluster
   ];
 }
 
-/** Tells instances to stop that must make room. The work that needs the room is placed when it is free. */
+/** Retires the preempted instances. The preempting workload is placed once their capacity is free. */
 export function evictionDecisions(
   state: ClusterState,
   evictions: readonly Eviction[],

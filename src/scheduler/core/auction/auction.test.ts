@@ -38,7 +38,7 @@ const messages = ({ unplaced }: AuctionResult): string[] => unplaced.map(({ refu
 const limited = (maxStarting: number) => ({ weights: diegoWeights, maxStarting });
 
 describe('no cell', () => {
-  test('[A.8 1] [diego 303] with no cell at all everything is refused, and it says so', () => {
+  test('[A.8 1] [diego 303] rejects everything with a reason if there are no cells', () => {
     const result = auction([], [lrp('pg-7', 0, 10), task('job', 10)]);
     expect(result.placements).toEqual([]);
     expect(messages(result)).toEqual(
@@ -46,7 +46,7 @@ describe('no cell', () => {
     );
   });
 
-  test('[diego 30] with no usable cell the refusal counts them and tells why', () => {
+  test('[diego 30] reports how many cells are unusable, and why', () => {
     const cells = [
       buildAuctionCell('a', { unusable: 'docker does not answer' }),
       buildAuctionCell('b', { unusable: 'dns is down' }),
@@ -58,7 +58,7 @@ describe('no cell', () => {
     expect(refusal).toMatchObject({ cells: 2, counts: { unusable: 2 } });
   });
 
-  test('[A.8 20] an unusable cell gets nothing while another takes work, though it is emptier', () => {
+  test('[A.8 20] skips an unusable cell even if it is emptier', () => {
     const cells = [buildAuctionCell('a', { unusable: 'docker does not answer' }), cellB];
     expect(where(auction(cells, [lrp('pg-7', 0, 10)]))).toEqual({ 'lrp/pg-7/0': 'B' });
   });
@@ -67,7 +67,7 @@ describe('no cell', () => {
 describe('the limit on starting containers', () => {
   const starting = [loaded('A', 'A-zone', ['pg-1', 'pg-2'], 1), loaded('B', 'B-zone', ['pg-3'], 1)];
 
-  test('[A.8 2] [diego 304] counts what starts already; first instances and tasks go before further instances', () => {
+  test('[A.8 2] [diego 304] includes containers already starting, and prioritizes first instances and tasks', () => {
     const work = [lrp('pg-7', 0, 10), lrp('pg-7', 1, 10), task('tg-1', 10), task('tg-2', 10)];
     const result = auction(starting, work, limited(5));
     expect(result.placements.map(({ work: item }) => workKey(item))).toEqual([
@@ -87,13 +87,13 @@ describe('the limit on starting containers', () => {
     lrp('pg-9', 0, 40),
   ];
   const roomy = [buildAuctionCell('A', { zone: 'A' }), buildAuctionCell('B', { zone: 'B' })];
-  test('[A.8 3] [diego 304] of five LRPs exactly three start at a limit of three', () => {
+  test('[A.8 3] [diego 304] starts three of five instances at a limit of three', () => {
     expect(auction(roomy, five, limited(3)).placements).toHaveLength(3);
   });
-  test.each([0, -3])('[A.8 3] [diego 304] a limit of %i is none', (limit) => {
+  test.each([0, -3])('[A.8 3] [diego 304] treats %i as unlimited', (limit) => {
     expect(auction(roomy, five, limited(limit)).placements).toHaveLength(5);
   });
-  test('[A.8 4] [diego 304] of four tasks two start at a limit of two', () => {
+  test('[A.8 4] [diego 304] starts two of four tasks at a limit of two', () => {
     const tasks = [1, 2, 3, 4].map((number) => task(`tg-${number}`, 10));
     const result = auction([cellA, cellB], tasks, limited(2));
     expect([result.placements.length, result.unplaced.length]).toEqual([2, 2]);
@@ -101,17 +101,17 @@ describe('the limit on starting containers', () => {
 });
 
 describe('balance', () => {
-  test('[A.8 8] [diego 306] a process that has an instance in one zone gets the next one in the other, though fuller', () => {
+  test("[A.8 8] [diego 306] an LRP's second instance goes to the other zone, even if it is fuller", () => {
     expect(where(auction([cellA, cellB], [lrp('pg-3', 1, 10)]))).toEqual({ 'lrp/pg-3/1': 'A' });
   });
   test('[A.8 9] [diego 306] a new process goes to the emptier cell', () => {
     expect(where(auction([cellA, cellB], [lrp('pg-4', 1, 10)]))).toEqual({ 'lrp/pg-4/1': 'B' });
   });
-  test('a zone counts the instances on its unusable cells too', () => {
+  test('zone spreading includes instances on unusable cells', () => {
     const dead = { ...loaded('A2', 'A-zone', ['pg-9']), unusable: 'docker does not answer' };
     expect(where(auction([cellA, dead, cellB], [lrp('pg-9', 1, 10)]))).toEqual({ 'lrp/pg-9/1': 'B' });
   });
-  test('a fuller zone is used when the emptier one has no room', () => {
+  test('a zone with more instances is used if the other has no capacity', () => {
     const full = buildAuctionCell('A', { zone: 'A', used: { memoryMb: 100, diskMb: 0, containers: 1 } });
     expect(where(auction([full, cellB], [lrp('pg-3', 1, 10)]))).toEqual({ 'lrp/pg-3/1': 'B' });
   });
@@ -119,7 +119,7 @@ describe('balance', () => {
     const busy = buildAuctionCell('A', { taskCount: 1 });
     expect(where(auction([busy, cellB], [task('tg-1', 10)]))).toEqual({ 'task/tg-1': 'B' });
   });
-  test('a tie goes to the first cell by id, however the cells come', () => {
+  test('ties are broken by cell ID, regardless of input order', () => {
     const cells = ['c', 'a', 'b'].map((id) => buildAuctionCell(id));
     expect(where(auction(cells, [lrp('pg-1', 0, 10)]))).toEqual({ 'lrp/pg-1/0': 'a' });
   });
@@ -159,14 +159,14 @@ describe('the score', () => {
     expect(choose({}, {})).toBe('A');
     expect(choose({ startingCount: 1 }, {})).toBe('B');
   });
-  test('[A.8 17] avoids a cell where ten containers start', () => {
+  test('[A.8 17] avoids a cell with ten starting containers', () => {
     expect(choose({ startingCount: 10 }, { used: { memoryMb: 50, diskMb: 50, containers: 50 } })).toBe('B');
   });
   test('[A.8 17] ignores starting containers at weight 0', () => {
     const weights = { ...diegoWeights, starting: 0 };
     expect(choose({ startingCount: 10 }, {}, lrp('pg-1', 0, 10), weights)).toBe('A');
   });
-  test('[A.8 17] avoids the same process more than ten starting containers', () => {
+  test('[A.8 17] penalizes an instance of the same LRP more than ten starting containers', () => {
     expect(choose({ instancesByProcess: processes({ 'pg-1': 1 }) }, { startingCount: 10 })).toBe('B');
   });
   test('[A.8 19] rises with each instance of the same process on the cell', () => {
@@ -174,7 +174,7 @@ describe('the score', () => {
     expect(choose(two ?? {}, one ?? {})).toBe('B');
     expect(choose(one ?? {}, {})).toBe('B');
   });
-  test('[A.8 18] at a bin-pack weight prefers the first cell of a zone, but not to the same process', () => {
+  test("[A.8 18] with bin packing, prefers a zone's first cell unless it runs the same LRP", () => {
     const weights = { ...diegoWeights, binPack: 0.2 };
     const fuller = { used: { memoryMb: 10, diskMb: 10, containers: 10 } };
     expect(choose(fuller, {}, lrp('pg-1', 0, 10), weights)).toBe('A');
@@ -205,7 +205,7 @@ describe('refusals', () => {
     expect(messages(result)).toEqual(['insufficient resources: disk, memory']);
     expect(result.placements).toEqual([]);
   });
-  test('[A.8 11] [diego 308] say no more when the cells are short of different things', () => {
+  test('[A.8 11] [diego 308] name no resource if the cells are short of different ones', () => {
     const third = buildAuctionCell('C', { capacity: { memoryMb: 1_200, diskMb: 5, containers: 100 } });
     expect(messages(auction([cellA, cellB, third], [need(1_000, 10)]))).toEqual(['insufficient resources']);
   });
@@ -229,7 +229,7 @@ describe('refusals', () => {
       change: 'request fewer resources (B has 100 MiB memory in total), or add a larger host',
     });
   });
-  test('speak of a slot, not of megabytes, when only a slot is missing', () => {
+  test('report a missing container slot instead of an amount in MiB', () => {
     const full = buildAuctionCell('A', { used: { memoryMb: 0, diskMb: 0, containers: 100 } });
     expect(auction([full], [need(1, 1)]).unplaced[0]?.refusal.nearest?.lacks).toBe('1 container slot');
   });
@@ -256,19 +256,19 @@ describe('the order of work', () => {
     [45, [pg70, ...tasks]],
     [80, [pg70, ...tasks, pg81]],
     [95, [pg70, ...tasks, pg81, pg71]],
-  ])('[A.8 13] [diego 309] with %i MB there is room for the most important', (memoryMb, expected) => {
+  ])('[A.8 13] [diego 309] with %i MB, the most important workloads are placed', (memoryMb, expected) => {
     expect(Object.keys(where(auction(single(memoryMb), work)))).toEqual(expected);
   });
-  test('[A.8 14] of three tasks the largest goes first', () => {
+  test('[A.8 14] the largest of three tasks is placed first', () => {
     const three = [task('tg-10', 10), task('tg-20', 20), task('tg-30', 30)];
     expect(Object.keys(where(auction(single(31), three)))).toEqual(['task/tg-30']);
   });
-  test('first instances go before tasks also when there are no other instances (unlike Diego)', () => {
+  test('first instances precede tasks even if there are no other instances (unlike Diego)', () => {
     expect(Object.keys(where(auction(single(10), [task('tg-1', 10), lrp('pg-1', 0, 10)])))).toEqual([
       'lrp/pg-1/0',
     ]);
   });
-  test('[A.8 12] [diego 310] a mixed batch balances, and what has no root file system fails alone', () => {
+  test('[A.8 12] [diego 310] a mixed batch is balanced, and only workloads with an unknown OS fail', () => {
     const fullerB = buildAuctionCell('B', {
       zone: 'B-zone',
       used: { memoryMb: 30, diskMb: 30, containers: 2 },
@@ -297,11 +297,11 @@ describe('the order of work', () => {
 });
 
 describe('a batch', () => {
-  test('[A.8 21] holds each piece of work once; the first copy stays', () => {
+  test('[A.8 21] drops duplicate workloads and keeps the first', () => {
     const batch = orderBatch([lrp('a', 0, 10), lrp('a', 0, 20), task('t', 1), task('t', 2), lrp('a', 1, 10)]);
     expect(batch).toEqual([lrp('a', 0, 10), task('t', 1), lrp('a', 1, 10)]);
   });
-  test('of an LRP and a task with one name holds both', () => {
+  test('keeps an LRP and a task with the same name', () => {
     expect(auction([cellA], [lrp('x', 0, 1), task('x', 1)]).placements).toHaveLength(2);
   });
   test('[A.8 21] is empty when there is nothing to do', () => {

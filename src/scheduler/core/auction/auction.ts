@@ -1,6 +1,6 @@
 /**
- * The auction: chooses a cell for each piece of work by Diego's rules, or says why there is none. The same input gives
- * the same result, in whatever order it comes. Of equal cells, the first by name wins.
+ * The auction chooses a cell for each workload by Diego's rules, or explains why there is none. The result is
+ * deterministic and independent of input order. Ties are broken by cell name.
  */
 import type { Refusal } from '../../../model/actual-lrp.ts';
 import type {
@@ -33,30 +33,30 @@ import { createSpread, type ProcessSpread, type Spread } from './spread.ts';
 
 export interface AuctionOptions {
   readonly weights: ScoreWeights;
-  /** How many containers may start at one time in the whole cluster. 0: no limit. */
+  /** Maximum concurrent container starts in the cluster, or 0 for unlimited. */
   readonly maxStarting: number;
-  /** How many containers may start at one time on one cell. 0: no limit. */
+  /** Maximum concurrent container starts per cell, or 0 for unlimited. */
   readonly maxStartingPerCell?: number;
-  /** So many placements, the first ones, also say why. Each reason costs as much as another placement. */
+  /** How many of the first placements to explain. Each explanation costs as much as another placement. */
   readonly explainMax?: number;
-  /** Cells that the leader does not hear now. Work goes there only when no other cell can take it. */
+  /** Cells that are not responding to the leader. Used only as a last resort. */
   readonly unheard?: ReadonlySet<CellId>;
-  /** The caller promises that no work is listed twice, so the auction need not look. */
+  /** Skips deduplication. The caller guarantees that no workload is listed twice. */
   readonly isDistinct?: boolean;
-  /** Whether an LRP has only one instance, which needs a place. Then the auction need not count its instances. */
+  /** Whether the instance being placed is its LRP's only one, so that the auction can skip counting them. */
   readonly isSingle?: (guid: ProcessGuid) => boolean;
 }
 
 export const diegoOptions: AuctionOptions = { weights: diegoWeights, maxStarting: 0 };
 
-/** The settings of operators, as options of the auction. */
+/** Converts operator settings to auction options. */
 export function auctionOptions(settings: BrainSettings): AuctionOptions {
   const { maxStarting, maxStartingPerCell, startingWeight, binPackWeight } = settings;
   const weights = { ...diegoWeights, starting: startingWeight, binPack: binPackWeight };
   return { weights, maxStarting, maxStartingPerCell };
 }
 
-/** What an auction knows. It changes with every placement. */
+/** An auction's working state, updated with every placement. */
 interface Auction {
   readonly cells: readonly AuctionCell[];
   readonly pool: Pool;
@@ -66,11 +66,11 @@ interface Auction {
   readonly layouts: Layouts;
   readonly preemptor: Preemptor;
   readonly positions: ReadonlyMap<CellId, number>;
-  /** Positions of cells that the leader does not hear. Undefined when it hears all or none of them. */
+  /** Positions of unresponsive cells. Undefined if none or all are unresponsive. */
   readonly unheard: ReadonlySet<number> | undefined;
   readonly hasReserves: boolean;
   readonly refusals: Map<string, Refusal>;
-  /** Work without a place. Another instance with equal needs has none either. */
+  /** Rejected workloads by LRP, used to skip further instances with the same requirements. */
   readonly refusedLrps: Map<string, LrpWork>;
   readonly placements: Placement[];
   readonly unplaced: Unplaced[];
@@ -93,8 +93,8 @@ export function auction(
 }
 
 /**
- * The same in short steps. It does not see how cells change in the meantime.
- * @param workPerStep the default takes about 15 ms of one core, and longer with rules
+ * Like `auction`, but yields periodically. It does not see changes to cells in the meantime.
+ * @param workPerStep the default takes about 15 ms of CPU time, or more with placement rules
  */
 export function* auctionSteps(
   cells: readonly AuctionCell[],
@@ -112,7 +112,7 @@ export function* auctionSteps(
   const result = { placements: run.placements, unplaced: run.unplaced, evictions: run.evictions };
   if (!run.hasDiverted || run.unplaced.length === 0) return result;
 
-  // Work that avoided a soft reservation may have taken the only room for other work.
+  // A workload that avoided a soft reservation may have taken the only capacity for another.
   const unreserved = cells.map((cell) => ({ ...cell, softReserved: undefined }));
   const plain = yield* auctionSteps(unreserved, work, options, workPerStep);
   const refused = new Set(run.unplaced.map((refused) => refused.work));
@@ -151,7 +151,7 @@ function openAuction(cells: readonly AuctionCell[], work: readonly Work[], optio
   };
 }
 
-/** Places one piece of work, or records why not. */
+/** Places one workload, or records why it cannot be placed. */
 function placeOne(run: Auction, work: Work): void {
   const { pool } = run;
   const { maxStarting } = run.options;
@@ -176,7 +176,7 @@ function placeOne(run: Auction, work: Work): void {
   run.starting += 1;
 }
 
-/** Must run before the room is reserved, so that it shows the scores that were compared. */
+/** Must run before capacity is reserved, so that it reports the scores that were compared. */
 function placementOf(
   run: Auction,
   layout: Layout,
@@ -203,8 +203,8 @@ function settle(run: Auction, work: Work, position: number): void {
 }
 
 /**
- * Whether another instance with equal needs already found no place. Room only shrinks during an auction. Neighbours for
- * `sameCellAs` can appear, so such work is always tried.
+ * Whether an instance with the same requirements was already rejected. Capacity only shrinks during an auction, but a
+ * `sameCellAs` target can appear, so those workloads are always tried.
  */
 function isKnownToFail({ refusedLrps }: Auction, work: Work): boolean {
   if (work.kind === 'task' || refusedLrps.size === 0 || work.rules.sameCellAs !== undefined) return false;
@@ -220,7 +220,7 @@ function isKnownToFail({ refusedLrps }: Auction, work: Work): boolean {
   );
 }
 
-/** The position of the best cell, without `except`. -1: there is none. */
+/** Returns the position of the best cell other than `except`, or -1 if there is none. */
 function bestOf(run: Auction, layout: Layout, work: Work, live: readonly Filter[], except = -1): number {
   layout.sync();
   const allows = but(except, allowsOf(run.pool.seats, work, live));
@@ -237,7 +237,10 @@ function bestOf(run: Auction, layout: Layout, work: Work, live: readonly Filter[
   return bestKept(run, layout, work, allows);
 }
 
-/** The best allowed cell. The one with its data comes first. Cells on which the LRP keeps crashing count only when there is no other. */
+/**
+ * Returns the best allowed cell, preferring the one with the workload's data. Cells where the LRP keeps crashing are a
+ * last resort.
+ */
 function bestKept(run: Auction, layout: Layout, work: Work, allows: Allows): number {
   const dataOn = (work.kind === 'lrp' ? work.dataOn : undefined) ?? work.storage?.preferredHome;
   const withData = dataOn === undefined ? undefined : run.positions.get(dataOn);
@@ -297,7 +300,7 @@ function but(except: number, allows: Allows): Allows {
   return (position) => position !== except && (allows === undefined || allows(position));
 }
 
-/** The few cells that it may go to, if its rules name them. */
+/** Returns the candidate cells if a home or `sameCellAs` narrows them to a few. */
 function fewCandidates(run: Auction, work: Work): readonly number[] | undefined {
   const home = work.kind === 'lrp' ? (work.home ?? work.storage?.home?.cellId) : undefined;
   if (home !== undefined) return [run.positions.get(home) ?? -1].filter((position) => position >= 0);
@@ -333,7 +336,7 @@ interface Search {
   readonly best: Best;
   readonly spread: ProcessSpread;
   readonly allows: Allows;
-  /** Whether a leaf competes now. */
+  /** Whether a leaf has the rank currently being searched. */
   readonly isTied: (place: number) => boolean;
 }
 
@@ -362,7 +365,7 @@ function improveWhole(run: Auction, layout: Layout, work: LrpWork, search: Searc
   layout.whole?.improve(best, work.resources, locality, isAllowed);
 }
 
-/** The same choice when there are only a few cells: it scores each of them. */
+/** Like `bestForLrp`, but scores a few candidate cells directly. */
 function bestOfFew(
   run: Auction,
   layout: Layout,
@@ -423,7 +426,7 @@ function refuse(run: Auction, layout: Layout, work: Work, live: readonly Filter[
 
   const { position, victims } = preemption;
   const cellId = run.pool.cellIds[position] as CellId;
-  // Nobody else in this auction may take this room.
+  // Reserve the capacity so that no other workload in this auction takes it.
   reserve(run.pool, position, work.resources, work.kind);
   settle(run, work, position);
   for (const { guid, index } of victims) run.evictions.push({ guid, index, cellId, work });
@@ -432,7 +435,7 @@ function refuse(run: Auction, layout: Layout, work: Work, live: readonly Filter[
   run.unplaced.push({ work, refusal: { ...waits, ...(nearest && { nearest }) } });
 }
 
-/** Work with equal needs shares one explanation, so thousands of refusals cost as much as one. */
+/** Workloads with equal requirements share one explanation, so thousands of refusals cost no more than one. */
 function refusalOf(run: Auction, work: Work, live: readonly Filter[]): Refusal {
   const home = work.kind === 'lrp' ? (work.home ?? '') : '';
   // Rules about neighbours depend on the LRP and on what was placed before.

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { buildLrpWork } from '../../../../test/kit/builders.ts';
 import { orderBatch, workKey } from './batch.ts';
 
-test('the room that an old instance gave up belongs to its replacement, whatever the priority of others', () => {
+test('a replacement gets the capacity freed by its old instance, ahead of higher priorities', () => {
   const urgent = buildLrpWork('urgent', 0, 64, 1, { priority: 5 });
   const renewed = { ...buildLrpWork('web', 3, 64), isRenewal: true };
   expect(orderBatch([renewed, urgent]).map(workKey)).toEqual(['lrp/urgent/0', 'lrp/web/3']);

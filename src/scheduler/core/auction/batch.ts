@@ -1,20 +1,19 @@
 /**
- * The order in which an auction places work. A replacement whose old instance has stopped for it takes back that room
- * before all others. Then higher priority comes first. Within a priority: replacements in
- * updates and instances that belong to their cell, because only the room of the old instance is theirs; then the first
- * instance of each LRP, tasks, and further instances; among these, large before small. Work that must be on the cell of
- * another LRP comes after that LRP.
+ * Orders an auction's workloads. Replacements whose old instance has stopped for them come first, then the rest by
+ * priority. Within a priority, update replacements and `everyCell` instances go first to reclaim their old capacity,
+ * followed by first instances, tasks and further instances, each largest first. A `sameCellAs` workload follows its
+ * target.
  */
 import { allAtOnce, sortSteps } from '../../../base/core/steps.ts';
 import type { LrpWork, TaskWork, Work } from '../../../model/auction.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 
-/** The name of a piece of work. */
+/** Returns a unique key for a workload. */
 export function workKey(work: Work): string {
   return work.kind === 'lrp' ? `lrp/${work.guid}/${work.index}` : `task/${work.guid}`;
 }
 
-/** Tasks have no priority. They count like LRPs with the default priority. */
+/** Tasks have no priority, and rank with LRPs of the default priority. */
 function priorityOf(work: Work): number {
   if (work.kind === 'task') return 0;
   if (work.isFailingOver === true) return Number.NEGATIVE_INFINITY;
@@ -26,12 +25,12 @@ export function orderBatch(work: readonly Work[]): Work[] {
   return allAtOnce(orderBatchSteps(work));
 }
 
-/** Work in one step: a few milliseconds of one core. */
+/** Workloads per step, which takes a few milliseconds of CPU time. */
 const workPerStep = 4_000;
 
 /**
- * The same in short steps.
- * @param isDistinct nothing is listed twice, so it need not look for duplicates
+ * Like `orderBatch`, but yields periodically.
+ * @param isDistinct skips deduplication
  */
 export function* orderBatchSteps(work: readonly Work[], isDistinct = false): Generator<void, Work[]> {
   const seen = new Set<string>();
@@ -87,7 +86,7 @@ function* orderLevel(
 const goesFirst = ({ isRenewal, isOnEveryCell }: LrpWork): boolean =>
   isRenewal === true || isOnEveryCell === true;
 
-/** How many LRPs must be placed before this one. LRPs that wait for each other in a ring come last. */
+/** Returns how many LRPs must be placed before this one. LRPs in a cycle sort last. */
 function depthOf(guid: ProcessGuid, followers: ReadonlyMap<ProcessGuid, ProcessGuid>): number {
   let depth = 0;
   for (let at = followers.get(guid); at !== undefined && depth <= followers.size; at = followers.get(at)) {

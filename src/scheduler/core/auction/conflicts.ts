@@ -1,24 +1,21 @@
-/**
- * What the placements of one auction rule out for others: host ports and devices that are taken now, and LRPs that must not share a
- * cell with what was placed.
- */
+/** Tracks what earlier placements in an auction rule out: host ports and devices in use, and `notWith` exclusions. */
 import type { AuctionCell, Work } from '../../../model/auction.ts';
 import { addDevices, type DeviceCounts } from '../../../model/devices.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import type { Seat } from './filter.ts';
 
 export interface Conflicts {
-  /** Whether anything on any cell must not share its cell with some LRP. */
+  /** Whether any instance on any cell has a `notWith` rule. */
   readonly anyRepels: boolean;
   seatOf(cell: AuctionCell, position: number): Seat;
-  /** Notes what was placed at a position. */
+  /** Records a placement on the cell at `position`. */
   add(work: Work, position: number): void;
   takeDevices(taken: DeviceCounts, position: number): void;
-  /** The volumes with these keys get their home on the cell. */
+  /** Assigns the volumes with these keys to the cell. */
   settleVolumes(keys: readonly string[], cellId: CellId): void;
 }
 
-/** @param instancesAt how many instances of an LRP the cell at a position has, with those of this auction */
+/** @param instancesAt counts an LRP's instances on a cell, including those placed in this auction */
 export function createConflicts(
   cells: readonly AuctionCell[],
   instancesAt: (guid: ProcessGuid, position: number) => number,

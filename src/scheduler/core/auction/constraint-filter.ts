@@ -19,7 +19,7 @@ function factOf(cell: AuctionCell, { attribute }: Constraint): string {
 }
 
 function changeOf({ cellId }: AuctionCell, constraint: Constraint, { rules }: Work): string {
-  // Nobody can add a second cell of that name.
+  // Host names are unique, so do not suggest adding another such host.
   if (constraint.isEqual && ['node.id', 'node.hostname'].includes(constraint.attribute)) {
     const copy = rules.sticky
       ? `stop the service, copy its data from ${constraint.value} to ${cellId}, and `

@@ -5,7 +5,7 @@ import { instanceName } from '../../../model/ids.ts';
 import { moveText } from '../../../model/move-cause.ts';
 import type { Decision } from '../decision.ts';
 
-/** One object a line; `kind` says which. */
+/** One line of the trace, discriminated by `kind`. */
 export interface ExplainLine {
   readonly kind: 'placed' | 'refused' | 'decided' | 'pass';
   readonly [field: string]: unknown;
@@ -30,10 +30,10 @@ function scored({ cellId, terms, score, ...place }: ScoredCell): unknown {
   return { cell: cellId, ...place, score: round(score), terms: rounded };
 }
 
-/** Six digits are enough for people. The auction compares all digits. */
+/** Rounds for display only. The auction compares at full precision. */
 const round = (value: number): number => Number(value.toFixed(6));
 
-/** One line for all work that was refused for the same reasons. */
+/** Returns one line for each group of workloads with the same refusal. */
 export function refusalLines(unplaced: readonly Unplaced[]): ExplainLine[] {
   const groups = new Map<Refusal, Work[]>();
   for (const { work, refusal } of unplaced) {
@@ -50,7 +50,7 @@ export function refusalLines(unplaced: readonly Unplaced[]): ExplainLine[] {
   }));
 }
 
-/** @param isWritten false: a record had changed, so the brain decides again */
+/** @param isWritten false if the write conflicted, in which case the brain decides again */
 export function decisionLine(decision: Decision, isWritten: boolean): ExplainLine {
   const { kind, because, lostCell } = decision;
   return {
@@ -64,7 +64,7 @@ export function decisionLine(decision: Decision, isWritten: boolean): ExplainLin
   };
 }
 
-/** What the decision is about, and the state of that. */
+/** Returns the decision's subject and its current state. */
 function aboutOf(decision: Decision): Readonly<Record<string, unknown>> {
   switch (decision.kind) {
     case 'create':

@@ -1,4 +1,4 @@
-/** Why the auction placed: saying it changes nothing, and the second cell is the one that would have won else. */
+/** Tests placement explanations: they do not affect the result, and the runner-up is the next best cell. */
 import { describe, expect, test } from 'vitest';
 import {
   buildAuctionCell,
@@ -34,20 +34,17 @@ function drawWork(seed: number): Work[] {
   );
 }
 
-describe('why something was placed where it was', () => {
-  test.each(Array.from({ length: 40 }, (_, seed) => seed))(
-    'saying it changes no placement: seed %i',
-    (seed) => {
-      const [cells, work] = [drawCells(seed), drawWork(seed)];
-      const plain = auction(cells, work);
-      const told = auction(cells, work, explained);
-      expect(told.placements.map(({ why: _, ...rest }) => rest)).toEqual(plain.placements);
-      expect(told.unplaced).toEqual(plain.unplaced);
-    },
-  );
+describe('placement explanations', () => {
+  test.each(Array.from({ length: 40 }, (_, seed) => seed))('do not change any placement: seed %i', (seed) => {
+    const [cells, work] = [drawCells(seed), drawWork(seed)];
+    const plain = auction(cells, work);
+    const told = auction(cells, work, explained);
+    expect(told.placements.map(({ why: _, ...rest }) => rest)).toEqual(plain.placements);
+    expect(told.unplaced).toEqual(plain.unplaced);
+  });
 
   test.each(Array.from({ length: 40 }, (_, seed) => seed))(
-    'the second is who wins when the first is not there: seed %i',
+    'report as runner-up the cell that wins without the chosen one: seed %i',
     (seed) => {
       const cells = drawCells(seed);
       const work = drawWork(seed).slice(0, 1);
@@ -61,7 +58,7 @@ describe('why something was placed where it was', () => {
     },
   );
 
-  test('tells the terms as they were compared, before anything was reserved', () => {
+  test('report the score terms as compared, before capacity was reserved', () => {
     const cells = [
       buildAuctionCell('a', { zone: 'z1' }),
       buildAuctionCell('b', { zone: 'z2', startingCount: 1 }),
@@ -76,7 +73,7 @@ describe('why something was placed where it was', () => {
     );
   });
 
-  test('there is no second when only one cell takes it, and nothing is told beyond the bound', () => {
+  test('have no runner-up with a single candidate, and stop at explainMax', () => {
     const cells = [buildAuctionCell('a')];
     expect(whyOf(cells, [lrp('p', 0, 30)])[0]?.runnerUp).toBeUndefined();
     const { placements } = auction(cells, [lrp('p', 0, 1), lrp('p', 1, 1)], {

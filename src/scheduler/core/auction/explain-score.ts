@@ -1,11 +1,11 @@
-/** The parts of a cell's score for one piece of work, computed by the functions of the auction itself. */
+/** Breaks down a cell's score for one workload, using the auction's own functions. */
 import type { ScoredCell, Work } from '../../../model/auction.ts';
 import type { Layout } from './layout.ts';
 import { added, at, type Pool } from './pool.ts';
 import type { ScoreWeights } from './scoring.ts';
 import type { ProcessSpread } from './spread.ts';
 
-// The score of a cell before the part that depends on the work.
+// The workload-independent part of a cell's score.
 
 type BaseOf = (position: number) => number;
 
@@ -25,7 +25,7 @@ export function taskBase(pool: Pool, weights: ScoreWeights): BaseOf {
 
 interface ScoreContext {
   readonly pool: Pool;
-  /** The layout of the work. The cell is part of it. */
+  /** The workload's layout, which must include the cell. */
   readonly layout: Layout;
   /** Where the other instances of the LRP are. Undefined for a task. */
   readonly spread: ProcessSpread | undefined;
@@ -44,7 +44,7 @@ export function scoredCell(context: ScoreContext, work: Work, position: number):
     fill: at(pool.fill, position) + added(pool, position, work.resources),
     starting: weights.starting * at(pool.starting, position),
     locality: weights.locality * same,
-    // Tasks do not fill the first cells of a zone before the next ones.
+    // Bin packing does not apply to tasks.
     binPack: work.kind === 'task' ? 0 : weights.binPack * at(pool.placeInZone, position),
   };
 

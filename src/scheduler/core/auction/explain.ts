@@ -1,6 +1,6 @@
 /**
- * Why work has no place: how many cells each filter ruled out, what the nearest cell lacks, and the smallest change
- * that would help. It uses the filters and numbers of the auction itself.
+ * Explains why a workload cannot be placed: how many cells each filter ruled out, what the nearest cell lacks, and the
+ * smallest fix. Uses the auction's own filters and numbers.
  */
 
 import { someOf } from '../../../base/core/text.ts';
@@ -24,23 +24,23 @@ export interface RefusedWork {
   readonly live: readonly Filter[];
 }
 
-/** What a cell has too little of, and by how much. */
+/** A cell's shortfall for each resource. */
 type Shortage = readonly (readonly [ResourceName, number])[];
 
-/** What keeps the work off one cell. */
+/** What prevents a workload from running on one cell. */
 interface Obstacles {
   readonly failed: readonly Filter[];
   readonly shortage: Shortage;
   readonly startsTooMany: boolean;
-  /** How hard it is to remove the obstacles. `lack`: how much is missing, as a part of the need. */
+  /** How hard the obstacles are to remove. `lack` is the shortfall as a fraction of the request. */
   readonly effort: number;
   readonly lack: number;
 }
 
-/** The name under which refusals count cells that start too many containers already. */
+/** The `counts` key for cells at their start limit. */
 const startingName = 'starting';
 
-/** The refusal of work that no cell of the pool takes. */
+/** Explains why no cell in the pool accepts a workload. */
 export function explainRefusal({ cells, pool, work, live }: RefusedWork): Refusal {
   const stored = work.storage && storageRefusal(cells, work);
   if (stored !== undefined) return stored;
@@ -105,19 +105,19 @@ function filterCause(filter: Filter | undefined, work: Work, detail: string): Re
     : filter.cause(work, detail);
 }
 
-/** What keeps work off one cell as it is now. */
+/** What currently prevents a workload from running on one cell. */
 export interface CellLack {
-  /** What a container could have there. */
+  /** Resources available to a new container. */
   readonly free: Resources;
   /** What is missing besides memory. */
   readonly others: readonly string[];
-  /** What would change the rules that the cell does not meet. */
+  /** Suggested fixes for the rules that the cell fails. */
   readonly changes: readonly string[];
   readonly effort: number;
   readonly lack: number;
 }
 
-/** Also for a cell that takes nothing now: without regard to that. */
+/** Ignores whether the cell is currently unschedulable. */
 export function lackOn(cell: AuctionCell, work: Work): CellLack {
   const seat = seatOfCell(cell);
   const free = freeOn(cell);
@@ -188,7 +188,7 @@ function lacksText({ seat, obstacles }: Near, work: Work): string {
   return [...lacks, ...obstacles.shortage.map(amountText), ...starts].join(', ');
 }
 
-/** The amounts for programs, in the order in which a record is read back. */
+/** Returns the machine-readable shortfall, with fields in decoded record order. */
 function missingOf({ shortage }: Obstacles): Pick<NonNullable<Refusal['nearest']>, 'missing'> {
   const amounts = shortage.filter(([name]) => name !== 'containers');
   return amounts.length === 0 ? {} : { missing: Object.fromEntries(amounts) };
@@ -200,7 +200,7 @@ function changeText({ seat, obstacles }: Near, work: Work): string {
   const parts = failed.map((filter) => filter.lack(seat, work).change);
   const beyond = shortage.filter(([name]) => work.resources[name] > seat.cell.capacity[name]);
   if (beyond.length > 0) {
-    // The work is larger than the whole cell, so freeing room there cannot help.
+    // The workload exceeds the cell's total capacity, so freeing resources cannot help.
     const all = beyond.map(([name]) => amountText([name, seat.cell.capacity[name]])).join(', ');
     const change = `request fewer resources (${seat.cell.cellId} has ${all} in total), or add a larger host`;
     return [...parts, change].join('; and ') + swarmText(seat.cell, shortage);
@@ -234,7 +234,7 @@ function undoable(cells: readonly AuctionCell[], work: Work): AuctionCell | unde
     .sort((a, b) => (a.cellId < b.cellId ? -1 : 1))[0];
 }
 
-/** To undo a cordon or a drain is the smallest change. Otherwise it is what the nearest cell needs. */
+/** Prefers undoing a cordon or drain, which is the smallest fix. Otherwise suggests what the nearest cell needs. */
 function changeOf(near: { readonly text: string } | undefined, cell: AuctionCell | undefined): string {
   if (cell !== undefined) return `${cell.cellId} has enough capacity but is ${cell.unusable}: ${cell.undo}`;
   return near?.text ?? '';
@@ -258,11 +258,11 @@ function amountText([name, amount]: readonly [ResourceName, number]): string {
   return `${amount} MiB ${resourceWords[name]}`;
 }
 
-/** Other cells do not count for work that belongs to its cell, or to the home of its volume. */
+/** Returns the only relevant cell for an `everyCell` instance, or for a workload pinned by a volume. */
 export const ownCellOf = (work: Work): CellId | undefined =>
   work.kind === 'lrp' && work.isOnEveryCell === true ? work.home : work.storage?.home?.cellId;
 
-/** Its own cell is away, or takes nothing now. */
+/** Explains that the workload's own cell is offline or unschedulable. */
 function explainOwnCell(cells: readonly AuctionCell[], work: Work, cellId: CellId): Refusal {
   const detail = homeState(cells, work, []);
   const refusal = refusedFor({ code: 'own-cell', cellId, said: detail }, 1, { unusable: 1 });
@@ -283,7 +283,7 @@ function explainNoCell(cells: readonly AuctionCell[]): Refusal {
   return refusedFor({ code: 'no-usable-cell', count: unusable, said: detail }, unusable, { unusable });
 }
 
-/** As many containers start already as the cluster allows at one time. */
+/** Explains that the cluster-wide limit on starting containers has been reached. */
 export function explainStartLimit(cells: readonly AuctionCell[], starting: number): Refusal {
   return {
     ...refusedFor({ code: 'start-limit' }, cells.length, { [startingName]: starting }),

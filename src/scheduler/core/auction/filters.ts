@@ -47,7 +47,7 @@ const volumeDrivers: Filter = {
   },
 };
 
-/** As in Diego: the work must ask for all required tags of the cell, and for no tag that the cell does not have. */
+/** As in Diego, a workload must request all of the cell's required tags, and none that the cell lacks. */
 const placementTags: Filter = {
   name: 'placement tags',
   applies: () => true,
@@ -104,7 +104,7 @@ const root: Omit<Filter, 'applies'> = {
   }),
 };
 
-/** Filters that depend only on the cell and on the class of the work. Their results are kept for the whole auction. */
+/** Filters that depend only on the cell and the workload's class. Their results are cached for the whole auction. */
 export const fixedFilters: readonly Filter[] = [
   platform,
   volumeDrivers,
@@ -118,7 +118,7 @@ export const fixedFilters: readonly Filter[] = [
 
 export const homeOf = (work: Work): CellId | undefined => (work.kind === 'lrp' ? work.home : undefined);
 
-/** Why it may run only there. */
+/** Returns why the workload is pinned to its home. */
 function homeCode(work: Work): 'own-cell' | 'home' | 'target' {
   if (work.kind === 'lrp' && work.isOnEveryCell === true) return 'own-cell';
   return work.rules.sticky ? 'home' : 'target';
@@ -207,7 +207,7 @@ const hostPorts: Filter = {
   }),
 };
 
-/** Filters that depend on more than the rules, such as what was placed before. They run for every piece of work. */
+/** Filters that depend on more than the rules, such as earlier placements. They run for every workload. */
 export const liveFilters: readonly Filter[] = [
   ...needFilters,
   ...storageFilters,
@@ -221,7 +221,7 @@ export const liveFilters: readonly Filter[] = [
 
 const none: readonly Filter[] = [];
 
-/** @param anyRepels something on some cell must not share it with some LRP */
+/** @param anyRepels whether any instance on any cell has a `notWith` rule */
 export function liveFiltersOf(work: Work, anyRepels: boolean): readonly Filter[] {
   const { sameCellAs, notWith, maxPerCell } = work.rules;
   const isPlain =

@@ -1,4 +1,4 @@
-/** Cells kept up claim by claim equal cells made anew, whatever happens; claims under way have their room. */
+/** Tests that incremental cell usage matches a full recomputation, and that pending claims reserve capacity. */
 import { describe, expect, test } from 'vitest';
 import {
   buildActual,
@@ -27,10 +27,10 @@ import { resourcesOf } from './work.ts';
 const a = 'a' as CellId;
 const desired = [buildDesired({ memoryMb: 100, instances: 9 })];
 
-/** A state with a usage that hears of its changes. */
+/** A cluster state that notifies the usage trackers of its changes. */
 class Fixture {
   readonly usage = new KeptUsage();
-  /** Hears the same, and is asked more seldom. */
+  /** Receives the same changes, but is queried less often. */
   readonly late = new LateUsage();
   readonly state: MutableState;
 
@@ -73,7 +73,7 @@ const byId = (one: AuctionCell, other: AuctionCell): number => (one.cellId < oth
 
 const pick = <T>(rng: Rng, items: readonly T[]): T => items[intBetween(rng, 0, items.length - 1)] as T;
 
-/** One change of a small cluster: claims, tasks, definitions, cells and what operators do to them. */
+/** Applies one random change to a small cluster's claims, tasks, definitions, cells or cell specs. */
 function change(rng: Rng, fixture: Fixture): void {
   const [guid, cellId, index] = [
     pick(rng, ['web', 'api', 'db']),
@@ -120,7 +120,7 @@ function change(rng: Rng, fixture: Fixture): void {
 }
 
 test.each(Array.from({ length: 40 }, (_, seed) => seed))(
-  'what is kept equals what is made anew: seed %i',
+  'incremental usage matches a full recomputation: seed %i',
   (seed) => {
     const rng = seededRng(seed);
     const settings = brainSettingsSchema.parse({ v: 1, preemption: seed % 2 === 1 });
@@ -136,7 +136,7 @@ test.each(Array.from({ length: 40 }, (_, seed) => seed))(
   },
 );
 
-test('an instance that is told to stop is no longer one that may be displaced', () => {
+test('marks a retired instance as leaving for preemption', () => {
   const settings = brainSettingsSchema.parse({ v: 1, preemption: true });
   const running = buildActual({ state: 'RUNNING', cellId: 'a' });
   const fixture = new Fixture({ desired, actual: [running], cells: ['a'], settings });
@@ -146,7 +146,7 @@ test('an instance that is told to stop is no longer one that may be displaced', 
 });
 
 describe('room', () => {
-  test('is told of when it grew, once, and only then', () => {
+  test('is reported once each time it grows, and only then', () => {
     const fixture = new Fixture({ desired, cells: ['a'] });
     const grew = (): boolean => {
       fixture.cells();
@@ -166,7 +166,7 @@ describe('room', () => {
     expect(grew()).toBe(false);
     expect(fixture.cells()).toEqual([]);
   });
-  test('on a cell that may not be used is none', () => {
+  test('is not reported when it is freed on an unschedulable cell', () => {
     const actual = [buildActual({ state: 'RUNNING' as const, cellId: 'a' })];
     const fixture = new Fixture({ desired, actual, cells: ['a'], specs: [buildDrained('a')] });
     fixture.cells();
@@ -178,7 +178,7 @@ describe('room', () => {
   });
 });
 
-describe('a claim under way', () => {
+describe('a pending claim', () => {
   const work = { ...buildLrpWork('web', 0, 100), resources: resourcesOf({ memoryMb: 100, diskMb: 512 }) };
   const key = actualKey(work.guid, 0);
   const waits = { desired, actual: [buildActual()], cells: ['a'] };
@@ -191,26 +191,26 @@ describe('a claim under way', () => {
     return fixture;
   }
 
-  test('has its room at once, and once when the state has it too', () => {
+  test('reserves capacity immediately, and is not counted twice once stored', () => {
     const fixture = claimed();
     expect(fixture.memoryMb()).toBe(100);
     fixture.put({ actual: [buildActual({ state: 'CLAIMED', cellId: 'a' })] });
     expect([fixture.memoryMb(), fixture.usage.tentativeCount]).toEqual([100, 0]);
     expect(fixture.cells()).toEqual(auctionCells(fixture.state));
   });
-  test('takes what its definition says by then, once the state has it', () => {
+  test("uses the current definition's resources once it is stored", () => {
     const fixture = claimed();
     fixture.put({ desired: [buildDesired({ memoryMb: 150, instances: 9 })] });
     expect(fixture.memoryMb()).toBe(100);
     fixture.put({ actual: [buildActual({ state: 'CLAIMED', cellId: 'a' })] });
     expect([fixture.memoryMb(), fixture.usage.tentativeCount]).toEqual([150, 0]);
   });
-  test('counts as running when that is what comes back', () => {
+  test('is counted as running if it is first seen as RUNNING', () => {
     const fixture = claimed();
     fixture.put({ actual: [buildActual({ state: 'RUNNING', cellId: 'a' })] });
     expect(fixture.cells()).toEqual(auctionCells(fixture.state));
   });
-  test('keeps it while its cell is read anew, goes and comes back', () => {
+  test('keeps its reservation when its cell is reloaded, lost or reconnected', () => {
     const fixture = claimed();
     fixture.usage.doubt();
     expect(fixture.memoryMb()).toBe(100);
@@ -219,22 +219,22 @@ describe('a claim under way', () => {
     fixture.put({ cells: ['a'] });
     expect(fixture.memoryMb()).toBe(100);
   });
-  test('keeps it whatever else is heard of its record', () => {
+  test('keeps its reservation through unrelated changes to its record', () => {
     const fixture = claimed();
     fixture.put({ actual: [buildActual({ modificationIndex: 7 })], desired });
     expect(fixture.memoryMb()).toBe(100);
   });
-  test('that was refused gives it back, which is news', () => {
+  test('releases its capacity if it is rejected, and reports the growth', () => {
     const fixture = claimed();
     fixture.usage.giveBack(fixture.state, a, key);
     expect([fixture.memoryMb(), fixture.usage.takeGrown()]).toEqual([0, true]);
   });
-  test('that came and went unseen gives it back when all is settled', () => {
+  test('releases its capacity on settle if it never appeared in the state', () => {
     const fixture = claimed();
     fixture.usage.settle(fixture.state);
     expect([fixture.memoryMb(), fixture.usage.tentativeCount]).toEqual([0, 0]);
   });
-  test('that may have been written or not counts as the state has it', () => {
+  test('defers to the state if its write outcome is unknown', () => {
     const fixture = claimed();
     fixture.usage.forget();
     expect(fixture.memoryMb()).toBe(0);

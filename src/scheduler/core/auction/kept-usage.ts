@@ -1,6 +1,6 @@
 /**
- * How full each cell is, for the auction. It is updated claim by claim, so a change costs little even on a full cell. A
- * claim counts from the moment that it is decided, so the next decision need not wait for the store.
+ * Tracks each cell's usage for the auction. Updates are incremental, so a change is cheap even on a full cell. Claims
+ * are counted as soon as they are decided, so the next decision need not wait for the store.
  */
 import type { AuctionCell, Work } from '../../../model/auction.ts';
 import type { CellPresence } from '../../../model/cell.ts';
@@ -23,7 +23,7 @@ interface Kept {
 
 export class KeptUsage {
   readonly #kept = new Map<CellId, Kept>();
-  /** Cells that must be read again with all their claims. Undefined: all cells. */
+  /** Cells to reload with all their claims. Undefined means all cells. */
   #unread: Set<CellId> | undefined;
   /** Cells whose presence or spec changed. */
   readonly #restated = new Set<CellId>();
@@ -38,7 +38,7 @@ export class KeptUsage {
     return [...this.#tentative.values()].reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** Takes in a change of the state. */
+  /** Applies a state change. */
   hear(touched: Touched, state: ClusterState): void {
     if (touched.all) this.#unread = undefined;
     if (touched.all || touched.definitions) this.#isRedefined = true;
@@ -50,18 +50,18 @@ export class KeptUsage {
     for (const [cellId, keys] of touched.assignments) this.#hearClaims(state, cellId, keys);
   }
 
-  /** Reads all cells again. Claims that are being written stay. */
+  /** Marks all cells for reloading. Pending claims are kept. */
   doubt(): void {
     this.#unread = undefined;
   }
 
-  /** Reads all cells again and drops the claims that were being written. */
+  /** Marks all cells for reloading and drops the pending claims. */
   forget(): void {
     this.doubt();
     this.#tentative.clear();
   }
 
-  /** Reads some of the cells that must be read again. `true`: none is left, and `cells` may be called. */
+  /** Reloads up to `max` cells. Returns true when none is left, after which `cells` can be called. */
   read(state: ClusterState, max: number): boolean {
     this.#unread ??= new Set([...this.#kept.keys(), ...state.cells.keys()]);
     for (const cellId of this.#restated) this.#restate(state, cellId);
@@ -74,7 +74,7 @@ export class KeptUsage {
     return this.#unread.size === 0;
   }
 
-  /** The cells that are present. Their sets and maps keep changing, so do not keep them. */
+  /** Returns the online cells. Their sets and maps are live, so do not hold on to them. */
   cells(state: ClusterState): AuctionCell[] {
     return [...this.#kept.values()].map((kept) => cellOf(state, kept));
   }
@@ -87,8 +87,8 @@ export class KeptUsage {
   }
 
   /**
-   * Takes the room of a claim that is about to be written.
-   * @param key of the record
+   * Reserves capacity for a claim that is about to be written.
+   * @param key the record's store key
    */
   claim(cellId: CellId, key: string, work: Work): void {
     const claim = claimOf(work);
@@ -100,12 +100,12 @@ export class KeptUsage {
     if (kept !== undefined) put(kept, key, claim);
   }
 
-  /** The claim was not written, so only the state counts again. */
+  /** Releases the reservation of a claim that was not written. */
   giveBack(state: ClusterState, cellId: CellId, key: string): void {
     if (this.#tentative.get(cellId)?.delete(key) === true) this.#hearClaims(state, cellId, [key]);
   }
 
-  /** The state now has everything that was written. A claim that is not in it has ended already. */
+  /** Drops all pending claims. Call once the state reflects every write, when a missing claim must have ended. */
   settle(state: ClusterState): void {
     for (const [cellId, claims] of this.#tentative) {
       this.#tentative.delete(cellId);
@@ -187,7 +187,7 @@ export class KeptUsage {
 function put(kept: Kept, key: string, claim: Claim): void {
   const before = kept.claims.get(key);
   if (before !== undefined && areEqual(before, claim)) return;
-  // The new claim counts first. Then no entry of a map is deleted and added again, which would make the map grow.
+  // Add before removing, because deleting and re-adding an entry makes a Map grow.
   kept.claims.set(key, claim);
   kept.tally.add(claim);
   if (before !== undefined) kept.tally.remove(before, kept.claims.values());
@@ -234,8 +234,8 @@ function hasMoreRoom(before: AuctionCell | undefined, after: AuctionCell): boole
 }
 
 /**
- * The properties of a cell that placement rules ask for. They change when its agent or engine restarts with other
- * settings.
+ * Serializes the cell properties that placement rules check. They change when the agent or engine restarts with
+ * different settings.
  */
 function nature(cell: AuctionCell): string {
   const { os, arch, labels, requiredTags, optionalTags, volumeDrivers, runtimes, overheadMemoryMb } = cell;

@@ -1,6 +1,6 @@
 /**
- * Cells that are used only when no other cell can take the work: those on which the LRP crashed again and again, and
- * those that the leader does not hear. Crashes come from the records, so a new leader knows them too.
+ * Last-resort cells: those where the LRP keeps crashing, and those not responding to the leader. Crashes come from
+ * stored records, so they survive a leader change.
  */
 
 import type { LrpWork } from '../../../model/auction.ts';
@@ -27,8 +27,8 @@ export function faultyCellsOf(
 const none: ReadonlyMap<CellId, number> = new Map();
 
 /**
- * Positions of the cells that the leader does not hear. Undefined when it hears all of them or none. If it hears none,
- * the leader itself is probably cut off, and this says nothing about the cells.
+ * Returns the positions of unresponsive cells, or undefined if none or all are. If all are, the leader itself is
+ * probably partitioned.
  */
 export function unheardAt(
   positions: ReadonlyMap<CellId, number>,
@@ -38,7 +38,7 @@ export function unheardAt(
   return found.length === 0 || found.length === positions.size ? undefined : new Set(found);
 }
 
-/** Adds to work the cells on which its LRP keeps crashing, and the one with its data. Each LRP is looked at once. */
+/** Annotates workloads with the cells where their LRP keeps crashing, and the cell with their data. Cached per LRP. */
 export function lastResorts(state: ClusterState, now: Millis): (work: LrpWork) => LrpWork {
   const known = new Map<ProcessGuid, ReadonlySet<CellId> | undefined>();
   return (plain) => {
@@ -46,7 +46,7 @@ export function lastResorts(state: ClusterState, now: Millis): (work: LrpWork) =
     const record = indexes?.get(plain.index)?.ordinary;
     const dataOn = record && cellWithData(record.value);
     const work = dataOn === undefined ? plain : { ...plain, dataOn };
-    // Most LRPs have one instance that never crashed. To look is cheaper than to remember.
+    // Most LRPs have one instance that never crashed, which is cheaper to check than to cache.
     if (indexes?.size === 1 && record !== undefined && record.value.crashes === undefined) return work;
 
     if (!known.has(work.guid)) {

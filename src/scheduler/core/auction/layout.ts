@@ -21,12 +21,12 @@ export interface Layout {
   readonly leaves: readonly Leaf[];
   /** All cells in one ranking, if there are many leaves. One long walk is then faster than many short ones. */
   readonly whole: Ranking | undefined;
-  /** The leaf of each position. -1: the rules do not allow this cell. */
+  /** The leaf for each cell position, or -1 if the rules exclude the cell. */
   readonly leafOf: Int32Array;
   /** The values of the label, with '' for cells without it. */
   readonly groups: readonly string[];
   readonly spreadBy: string | undefined;
-  /** Takes in what was placed since the last call. */
+  /** Applies the placements made since the last call. */
   sync(): void;
 }
 

@@ -1,10 +1,10 @@
-/** The filters for rights, egress rules and devices. Work without such needs never meets them. */
+/** Filters for privileges, egress rules and devices. Workloads without such requirements skip them. */
 import type { AuctionCell, Work } from '../../../model/auction.ts';
 import { type ContainerRight, howToAllow, isAllowed, rightText } from '../../../model/container-rights.ts';
 import { deviceText, gpu } from '../../../model/devices.ts';
 import type { Filter, Seat } from './filter.ts';
 
-/** An older agent does not say whether it allows privileged containers, and it knows no other right. */
+/** Older agents do not report whether they allow privileged containers, and support no other privileges. */
 const deniedOn = ({ allowed }: AuctionCell, { needs }: Work): ContainerRight[] =>
   (needs?.rights ?? []).filter((right) =>
     allowed === undefined ? right.setting !== 'allowPrivileged' : !isAllowed(right, allowed),
@@ -32,7 +32,7 @@ const serviceAddresses: Filter = {
   }),
 };
 
-/** An older agent would start the main container alone, also without its VPN. */
+/** An older agent would start the main container without its sidecars, such as a VPN. */
 const sidecars: Filter = {
   name: 'sidecars',
   applies: ({ needs }) => needs?.hasSidecars === true,
@@ -62,7 +62,7 @@ const countOn = ({ devices }: AuctionCell, name: string): number =>
 export const freeDevicesOn = (seat: Seat, name: string): number =>
   countOn(seat.cell, name) - seat.devicesTaken(name);
 
-/** How many of each name are missing. */
+/** Returns the shortfall for each device name. */
 function beyond({ needs }: Work, has: (name: string) => number): [string, number][] {
   const missing: [string, number][] = [];
   for (const [name, count] of needs?.devices ?? [])
@@ -111,5 +111,5 @@ export const freeDevices: Filter = {
   },
 };
 
-/** They count when an instance gets its place. One that runs stays when its cell changes. */
+/** These only apply at placement. A running instance stays even if its cell changes. */
 export const needFilters: readonly Filter[] = [devices, rights, serviceAddresses, sidecars, steps];

@@ -1,6 +1,6 @@
 /**
- * The usable cells of one auction as columns of numbers: what is free, how it counts in the score, and what was placed.
- * The auction reserves here what it places, so no cell gets more than it has.
+ * An auction's usable cells in columnar form: free resources, score inputs and placements. The auction reserves
+ * capacity here, so no cell is overcommitted.
  */
 import type { AuctionCell } from '../../../model/auction.ts';
 import type { CellId } from '../../../model/ids.ts';
@@ -10,22 +10,22 @@ import { fill, fillPerUnit } from './scoring.ts';
 
 export interface Pool {
   readonly size: number;
-  /** Sorted by name. Of equal cells, the one with the lowest position wins. */
+  /** Sorted by name. Ties go to the lowest position. */
   readonly cellIds: readonly CellId[];
   readonly cells: readonly AuctionCell[];
-  /** The same cells for filters, always up to date. */
+  /** Live views of the same cells, for filters. */
   readonly seats: readonly Seat[];
   /** How many containers may start on one cell at one time. */
   readonly maxStarting: number;
-  /** The positions where something was placed, in that order. */
+  /** The cell position of each placement, in order. */
   readonly moves: number[];
-  /** What the next container may ask for. The overhead of that container is already subtracted. */
+  /** Memory available to the next container, after subtracting its overhead. */
   readonly freeMemoryMb: Float64Array;
   /** Memory that each container needs on top of its own limit. */
   readonly overheadMemoryMb: Float64Array;
   readonly freeDiskMb: Float64Array;
   readonly freeContainers: Float64Array;
-  /** How full the cell is, with what was placed. */
+  /** How full the cell is, including this auction's placements. */
   readonly fill: Float64Array;
   readonly capacities: readonly Resources[];
   /** How much one unit of each resource adds to `fill`. */
@@ -40,7 +40,7 @@ export interface Pool {
   readonly zones: readonly string[];
 }
 
-/** @param seatOf adds what this auction places on a cell. Without it only what runs there already counts */
+/** @param seatOf includes this auction's placements on a cell. By default, only existing claims are seen */
 export function createPool(
   cells: readonly AuctionCell[],
   maxStarting = Number.POSITIVE_INFINITY,
@@ -85,7 +85,7 @@ export function createPool(
   return pool;
 }
 
-/** What one more container may ask for: the free amounts, less the overhead that the container would add. */
+/** Returns the resources available to one more container, after subtracting its overhead. */
 export function freeOn({ capacity, used, overheadMemoryMb = 0 }: AuctionCell): Resources {
   const free = subtractResources(capacity, used);
   return overheadMemoryMb === 0 ? free : { ...free, memoryMb: free.memoryMb - overheadMemoryMb };
@@ -111,7 +111,7 @@ export function seatOfCell(cell: AuctionCell): Seat {
   };
 }
 
-/** The number at a position. Positions come from the pool itself, so there always is one. */
+/** Reads a column without a bounds check, because positions always come from the pool. */
 export function at(column: Float64Array | Int32Array, position: number): number {
   return column[position] as number;
 }
@@ -143,7 +143,7 @@ export function fits(pool: Pool, position: number, need: Resources): boolean {
   );
 }
 
-/** Takes the resources, the overhead and one of the containers that may start. */
+/** Reserves the resources, the overhead and one of the cell's start slots. */
 export function reserve(pool: Pool, position: number, need: Resources, kind: 'lrp' | 'task'): void {
   const overheadMb = at(pool.overheadMemoryMb, position);
   pool.freeMemoryMb[position] = at(pool.freeMemoryMb, position) - (need.memoryMb + overheadMb);

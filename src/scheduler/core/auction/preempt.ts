@@ -1,6 +1,6 @@
 /**
- * Which instances must stop so that work of higher priority gets their room: the fewest on one cell, and of these the
- * least important. Tasks never stop for this, because they run at most once.
+ * Chooses instances to evict for a higher-priority workload: the fewest on one cell, then the lowest priority. Tasks
+ * are never evicted, because they run at most once.
  */
 import type { Evictable, LrpWork } from '../../../model/auction.ts';
 import type { Needs } from '../../../model/needs.ts';
@@ -11,20 +11,20 @@ import { at, type Pool } from './pool.ts';
 
 export interface Preemption {
   readonly position: number;
-  /** Empty when instances that stop already free enough room. */
+  /** Empty if instances that are already stopping free enough capacity. */
   readonly victims: readonly Evictable[];
 }
 
 export interface Preemptor {
-  /** Undefined when no cell would have enough room, even without all instances of lower priority. */
+  /** Returns undefined if no cell would have enough capacity even after evicting all lower priorities. */
   find(work: LrpWork, allows: (position: number) => boolean): Preemption | undefined;
 }
 
-/** How many pieces of work may stop others in one auction. The rest waits for the next auction. */
+/** Maximum preempting workloads per auction. The rest wait for the next one. */
 const preemptionsMax = 200;
 
 export function createPreemptor(pool: Pool): Preemptor {
-  /** Room that will become free at each position and is not promised to other work. */
+  /** Capacity that will be freed on each cell and is not yet reserved. */
   const returning = new Map<number, Resources>();
   const chosen = new Set<Evictable>();
   let count = 0;
@@ -68,13 +68,13 @@ export function createPreemptor(pool: Pool): Preemptor {
 const evictableAt = (pool: Pool, position: number): readonly Evictable[] =>
   pool.cells[position]?.evictable ?? [];
 
-/** How much of something is missing, and how much of it an instance holds. */
+/** A resource shortfall, and how much of that resource an instance holds. */
 interface Shortage {
   readonly amount: number;
   readonly heldBy: (instance: Evictable) => number;
 }
 
-/** What the cell still lacks when everything that stops already has gone. */
+/** Returns what the cell will still lack once its stopping instances are gone. */
 function lackingAt(pool: Pool, position: number, returning: Resources, need: Resources): Shortage[] {
   const free: Resources = {
     memoryMb: at(pool.freeMemoryMb, position),
@@ -88,8 +88,8 @@ function lackingAt(pool: Pool, position: number, returning: Resources, need: Res
 }
 
 /**
- * The same for devices.
- * @param chosen instances that this auction stops
+ * Like `lackingAt`, for devices.
+ * @param chosen instances that this auction evicts
  */
 function devicesLackingAt(
   pool: Pool,
@@ -111,8 +111,7 @@ const sumOf = <T>(items: readonly T[], amountOf: (item: T) => number): number =>
   items.reduce((sum, item) => sum + amountOf(item), 0);
 
 /**
- * Takes the most useful instances first, then lets off those that turn out not to be needed. The result is exact when
- * only one resource is short.
+ * Greedily picks the most useful victims, then spares any that are unnecessary. Optimal if only one resource is short.
  */
 function fewestVictims(shortages: readonly Shortage[], from: readonly Evictable[]): Evictable[] | undefined {
   const lacking = shortages.filter(({ amount }) => amount > 0);

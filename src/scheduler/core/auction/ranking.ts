@@ -19,19 +19,19 @@ export interface Best {
 /** How many instances of one LRP each cell has, and how much one of them adds to the score. */
 export interface Locality {
   readonly weight: number;
-  /** Position of the cell → instances there. Absent: none. */
+  /** Instance counts by cell position, if there are any. */
   readonly counts: ReadonlyMap<number, number> | undefined;
-  /** No cell of this ranking has fewer. */
+  /** A lower bound on the count of any cell in this ranking. */
   readonly leastCount: number;
 }
 
-/** Whether the work may go to this cell. Undefined: it may go to all. */
+/** Whether the workload may use a cell. Undefined allows all cells. */
 export type Allows = ((position: number) => boolean) | undefined;
 
 export interface Ranking {
-  /** Sets `best` to the best cell of this ranking, if that is better and has room. */
+  /** Updates `best` if this ranking has a better cell with enough capacity. */
   improve(best: Best, need: Resources, locality: Locality, allows?: Allows): void;
-  /** Moves a cell to its place after its base score changed. */
+  /** Re-sorts a cell after its base score has changed. */
   move(position: number, newBase: number): void;
 }
 
@@ -41,12 +41,13 @@ export interface Ranking {
  * @param base the base score by position. Rankings without a common cell may share it
  */
 export function createRanking(pool: Pool, positions: readonly number[], base: Float64Array): Ranking {
-  // A cell full of small containers keeps a low score. If it stayed in the order, every search would pass it.
+  // Exclude cells without a free slot. A cell full of small containers keeps a low score, so every search would visit
+  // it.
   const hasSlot = (position: number): boolean => at(pool.freeContainers, position) > 0;
   const full = new Set(positions.filter((position) => !hasSlot(position)));
   const order = sortedPositions(base, positions.filter(hasSlot));
   const leastUnit = smallestUnits(pool, positions);
-  /** Needs for which no cell here has room. Room only shrinks, so they need not be tried again. */
+  /** Requests that fit no cell here. Capacity only shrinks, so they need not be retried. */
   const noRoomFor = new Set<string>();
 
   return {

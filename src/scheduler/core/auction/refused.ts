@@ -1,4 +1,4 @@
-/** Work that found no place, and what its record must say about that. */
+/** Decides what to record for workloads that could not be placed. */
 import type { Refusal } from '../../../model/actual-lrp.ts';
 import type { LrpWork } from '../../../model/auction.ts';
 import { defaults } from '../../../model/defaults.ts';
@@ -8,18 +8,18 @@ import { isLrp, type Waiting } from './waiting.ts';
 export interface Refused {
   readonly waiting: Waiting;
   readonly refusal: Refusal;
-  /** It differs from what the record says. */
+  /** Whether it differs from the stored placement error. */
   readonly news: boolean;
-  /** It uses up a try of the task. */
+  /** Whether it uses up one of a task's attempts. */
   readonly counts: boolean;
 }
 
 export const definitionOf = ({ definition = 1 }: LrpWork): number => definition;
 
 /**
- * What to write about a refusal. A new message is written at once. New numbers under the same message wait for a sweep,
- * because they change with every placement. What the nearest cell does not allow changes only with its settings, and whoever
- * has changed them looks at once.
+ * Decides what to write for a refusal. A new message is written immediately, but new numbers wait for a sweep because
+ * they change with every placement. Changes caused by the nearest cell's settings are also immediate, because the
+ * operator will check right away.
  */
 export function refusedItem(
   waiting: Waiting,
@@ -27,7 +27,7 @@ export function refusedItem(
   { sweep, counts }: { readonly sweep: boolean; readonly counts: boolean },
 ): Refused {
   const known = waiting.record.value.placementError;
-  // An update has to know that its new definition has no place either.
+  // An update needs to know that its new definition cannot be placed either.
   const isOther = isLrp(waiting) && definitionOf(waiting.work) !== (waiting.record.value.definition ?? 1);
   const news = isOther || known?.message !== refusal.message;
   const numbers = sweep

@@ -1,16 +1,12 @@
-/** Diego's score of a cell for one piece of work. The lowest score wins. */
+/** Diego's scoring of a cell for a workload. The lowest score wins. */
 import type { Resources } from '../../../model/resources.ts';
 
 export interface ScoreWeights {
-  /**
-   * For each container that is starting on the cell. 0.25 counts as much as a cell that is 25 percentage points fuller.
-   */
+  /** Penalty per starting container. 0.25 is equivalent to the cell being 25 percentage points fuller. */
   readonly starting: number;
-  /**
-   * For each instance of the same LRP on the cell or, for a task, for each task there. It outweighs everything else.
-   */
+  /** Penalty per instance of the same LRP on the cell, or per task when placing a task. Outweighs everything else. */
   readonly locality: number;
-  /** For each step of the cell's place in its zone, by name. Above 0, the first cells fill first. */
+  /** Multiplied by the cell's position in its zone, by name. If positive, the first cells fill up first. */
   readonly binPack: number;
 }
 
@@ -26,15 +22,12 @@ export function fillPerUnit(capacity: Resources): Resources {
   };
 }
 
-/** One third of the part that one unit makes up. A cell without this resource is full with one unit. */
+/** One unit's share of the capacity, divided among the three resources. A capacity of 0 is treated as 1. */
 function perUnit(capacity: number): number {
   return 1 / (3 * Math.max(capacity, 1));
 }
 
-/**
- * How full an amount makes a cell: the mean of the used parts of memory, disk and container slots. Amounts can be added
- * up.
- */
+/** The mean fraction of memory, disk and container slots that an amount uses. The results are additive. */
 export function fill(amount: Resources, unit: Resources): number {
   return amount.memoryMb * unit.memoryMb + amount.diskMb * unit.diskMb + amount.containers * unit.containers;
 }

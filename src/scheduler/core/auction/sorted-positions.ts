@@ -1,4 +1,4 @@
-/** A sorted list of positions in short chunks. To move one position is cheap even in a long list. */
+/** A sorted list of positions, stored in short chunks so that moving one is cheap even in a long list. */
 import { at } from './pool.ts';
 
 export interface SortedPositions {

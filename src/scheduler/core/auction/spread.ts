@@ -1,6 +1,6 @@
 /**
- * How many instances of each LRP are on which cell, in which zone and under which value of a label. The auction updates
- * the numbers with each placement, so it never counts twice.
+ * Counts each LRP's instances by cell, zone and label value. The auction updates the counts incrementally with each
+ * placement.
  */
 import type { AuctionCell, Work } from '../../../model/auction.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
@@ -10,39 +10,42 @@ import { at, type Pool } from './pool.ts';
 export interface ProcessSpread {
   /** Position of the cell → instances there. */
   readonly onCell: Map<number, number>;
-  /** Instances in each zone, also those on cells that cannot be used now. */
+  /** Instances per zone, including those on unusable cells. */
   readonly inZone: number[];
-  /** Instances on cells that cannot be used now. Undefined: none. */
+  /** Instances on unusable cells, if any. */
   elsewhere: Map<AuctionCell, number> | undefined;
-  /** Numbers for each layout that was asked about. */
+  /** Per-layout counts, computed on demand. */
   layouts: Map<Layout, InLayout> | undefined;
 }
 
 interface InLayout {
   /** Instances under each value of `Layout.groups`. */
   readonly inGroup: number[];
-  /** For each leaf, when its zone has at least as many instances as the leaf has cells: how they are stacked. */
+  /**
+   * The distribution within each leaf. Only computed once its zone has at least as many instances as the leaf has
+   * cells.
+   */
   readonly stacks: (Stack | undefined)[];
 }
 
 /** How many instances of one LRP share the cells of one leaf. */
 interface Stack {
-  /** No cell of the leaf has fewer. */
+  /** The minimum instance count of any cell in the leaf. */
   least: number;
   /** How many cells have more than 0, 1, 2, … instances. */
   readonly above: number[];
 }
 
 export interface Spread {
-  /** Empty for LRPs that neither the work nor its rules name. */
+  /** Empty for LRPs that no workload or rule in the auction refers to. */
   of(guid: ProcessGuid): ProcessSpread;
   /** Adds one instance on a cell. */
   add(spread: ProcessSpread, position: number): void;
   /** No cell of the leaf has fewer instances than this. */
   least(spread: ProcessSpread, layout: Layout, leaf: number): number;
   /**
-   * The order in which leaves are tried, the lowest first. Leaves with equal ranks compete. Label values count before
-   * zones, and cells without the label come last.
+   * Returns each leaf's rank. Lower ranks are tried first, and equal ranks compete on score. Label spread takes
+   * precedence over zone spread, and unlabelled cells come last.
    */
   ranks(spread: ProcessSpread, layout: Layout): readonly number[];
 }
@@ -59,7 +62,7 @@ export function createSpread(
   isSingle?: (guid: ProcessGuid) => boolean,
 ): Spread {
   const spreads = new Map<ProcessGuid, ProcessSpread>();
-  /** Stands for all LRPs that are not counted. It stays empty. */
+  /** A shared, always empty spread for untracked LRPs. */
   const uncounted = emptySpread(pool);
   const track = (guid: ProcessGuid): void => {
     if (!spreads.has(guid)) spreads.set(guid, emptySpread(pool));
@@ -79,7 +82,8 @@ export function createSpread(
     return counted;
   };
 
-  // One decision asks several times for the same LRP. A look-up in a map of 200,000 would be most of its cost.
+  // Cache the last lookup. One decision queries the same LRP several times, and lookups in a map of 200,000 would
+  // dominate its cost.
   let last: { readonly guid: ProcessGuid; readonly spread: ProcessSpread } | undefined;
 
   return {
@@ -165,10 +169,7 @@ function stackOf(spread: ProcessSpread, layout: Layout, place: number, leafSize:
   return stack;
 }
 
-/**
- * Counts the instances that run already. It asks each cell for each LRP, or reads all LRPs of the cell, whichever is
- * shorter.
- */
+/** Counts existing instances, iterating over the tracked LRPs or the cell's LRPs, whichever set is smaller. */
 function countExisting(
   pool: Pool,
   cells: readonly AuctionCell[],

@@ -1,6 +1,6 @@
 /**
- * What all claims on one cell take together. It is updated claim by claim. An instance counts until its record is
- * deleted, also while it stops.
+ * The total usage of all claims on a cell, updated incrementally. An instance is counted until its record is deleted,
+ * even while it is stopping.
  */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
@@ -23,7 +23,7 @@ export interface Claim {
   readonly isStarting: boolean;
   /** It runs only until its replacement is ready. */
   readonly isLeaving?: boolean;
-  /** What it rules out for others. Undefined for most: nothing. */
+  /** What it excludes for other workloads. Usually undefined. */
   readonly keeps: Keeps | undefined;
 }
 
@@ -86,7 +86,7 @@ export class Tally {
   }
 }
 
-/** The claim with this key on a cell. Undefined: there is none. */
+/** Returns the cell's claim with this key, if any. */
 export function claimAt(state: ClusterState, cellId: CellId, key: string): Claim | undefined {
   const ref = state.claimsByCell.get(cellId)?.get(key);
   if (ref !== undefined) return instanceClaim(state, ref.record.value);
@@ -95,7 +95,7 @@ export function claimAt(state: ClusterState, cellId: CellId, key: string): Claim
   return taskClaim(state.tasks.get(parsed.guid)?.value);
 }
 
-/** Passes every claim of a cell to `take`, also those of tasks. */
+/** Calls `take` for each instance and task claim on a cell. */
 export function claimsOn(
   state: ClusterState,
   cellId: CellId,

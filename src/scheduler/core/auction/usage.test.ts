@@ -1,4 +1,4 @@
-/** What a cell has left, by its claims. */
+/** Tests how a cell's usage is computed from its claims. */
 import { describe, expect, test } from 'vitest';
 import {
   buildActual,
@@ -54,7 +54,7 @@ describe('a cell', () => {
     expect(Object.fromEntries(cell?.instancesByProcess ?? [])).toEqual({ web: 4, orphan: 1, unlimited: 1 });
     expect(cell?.unusable).toBeUndefined();
   });
-  test('is also used by an instance on its way out, but others are spread without regard to it', () => {
+  test('counts an evacuating instance for usage and limits, but not for spreading', () => {
     const placement = placementSchema.parse({ maxPerCell: 1 });
     const leaving = buildActual({ state: 'RUNNING', cellId: 'a', presence: 'EVACUATING' });
     const world = (change: object) =>
@@ -81,7 +81,7 @@ describe('a cell', () => {
       'podman is not responding',
     );
   });
-  test('whose engine has no space for a container takes nothing; one whose agent lacks it does', () => {
+  test("is unusable if the engine's disk is full or read-only, but not if only the agent's is full", () => {
     const unusable = (problem: HostProblem) =>
       auctionCells(buildState({ cells: [buildCell('a', { troubles: [problem] })] }))[0]?.unusable;
     const full = { code: 'disk.full', path: '/x', figure: 0 };
@@ -90,7 +90,7 @@ describe('a cell', () => {
     expect(unusable(full)).toBeUndefined();
     expect(unusable({ code: 'disk.readonly', path: '/x', ofEngine: true })).toMatch(/^the disk at/);
   });
-  test('[A.8 20] that is drained or cordoned takes nothing, says by whom, and knows what takes that back', () => {
+  test('[A.8 20] is unusable if drained or cordoned, and reports by whom and how to undo it', () => {
     const cordon = { by: 'uid 0', at: builtAt, reason: '' };
     const specs = [buildDrained('a'), { v: 1, cellId: 'b' as CellId, cordon } as const];
     const cells = auctionCells(buildState({ cells: ['a', 'b'], specs }));
@@ -99,7 +99,7 @@ describe('a cell', () => {
       ['cordoned by uid 0', 'skep host uncordon b'],
     ]);
   });
-  test('that has no presence is none', () => {
+  test('is omitted if it has no presence', () => {
     expect(auctionCells(buildState({ actual: [buildActual({ state: 'RUNNING', cellId: 'a' })] }))).toEqual(
       [],
     );
@@ -110,12 +110,12 @@ describe('rules', () => {
   const placement = placementSchema.parse({ notWith: ['noisy'] });
   const desired = [buildDesired({ placement, priority: 3, memoryMb: 1, diskMb: 1 })];
   const actual = [buildActual({ state: 'RUNNING', cellId: 'a' })];
-  test('of what runs on a cell keep others off it', () => {
+  test("a running instance's notWith rule excludes other LRPs from its cell", () => {
     expect(auctionCells(buildState({ desired, actual, cells: ['a'] }))[0]?.repels).toEqual(
       new Set(['noisy']),
     );
   });
-  test('what may be displaced is listed only while preemption is on; tasks never are', () => {
+  test('lists evictable instances only if preemption is enabled, and never tasks', () => {
     const tasks = [buildTask({ cellId: 'a', state: 'RUNNING' })];
     const records = { desired, actual, tasks, cells: ['a'] };
     expect(auctionCells(buildState(records))[0]?.evictable).toBeUndefined();

@@ -1,6 +1,6 @@
 /**
- * The cells as the auction sees them: what each one has, and what its claims take. kept-usage.ts holds the same for
- * the brain, which asks often.
+ * Builds the auction's view of each cell: its capacity and usage. kept-usage.ts maintains the same view incrementally
+ * for the brain.
  */
 
 import { allAtOnce } from '../../../base/core/steps.ts';
@@ -28,7 +28,7 @@ export function auctionCells(state: ClusterState): AuctionCell[] {
   return allAtOnce(auctionCellsSteps(state));
 }
 
-/** The same in short steps. Each cell is read as it is at that moment. */
+/** Like `auctionCells`, but yields after each cell, so cells are read at different moments. */
 export function* auctionCellsSteps(state: ClusterState): Generator<void, AuctionCell[]> {
   const cells: AuctionCell[] = [];
   for (const { value } of state.cells.values()) {
@@ -44,17 +44,17 @@ function tallyOf(state: ClusterState, cellId: CellId): Tally {
   return tally;
 }
 
-/** For callers that ask seldom. It remembers each cell until something changes there. */
+/** For infrequent callers. Caches each cell until something on it changes. */
 export class LateUsage {
   readonly #known = new Map<CellId, AuctionCell>();
 
-  /** Takes in a change of the state. */
+  /** Invalidates the cells affected by a state change. */
   hear({ all, settings, cells, volumeCells, assignments }: Touched): void {
     if (all || settings) this.#known.clear();
     for (const cellId of [...cells, ...volumeCells, ...assignments.keys()]) this.#known.delete(cellId);
   }
 
-  /** The same as `auctionCellsSteps`. */
+  /** Like `auctionCellsSteps`, but uses the cache. */
   *cells(state: ClusterState): Generator<void, AuctionCell[]> {
     const cells: AuctionCell[] = [];
     for (const [cellId, { value }] of state.cells) {
@@ -78,7 +78,7 @@ export function auctionCell(state: ClusterState, presence: CellPresence, tally: 
   return { ...cell, evictable: evictableOn(state, presence) };
 }
 
-/** The same without what preemption may stop. */
+/** Like `auctionCell`, without evictable instances or failover reserves. */
 export function plainCell(
   state: Pick<ClusterState, 'cellSpecs'>,
   presence: CellPresence,
@@ -127,7 +127,7 @@ function storageOn({ knows, hostMounts, volumeDisk }: CellPresence): CellStorage
   return { hostMounts, noNewVolume: volumeDisk?.problem ?? (isFull(volumeDisk) ? 'it is full' : undefined) };
 }
 
-/** Instances that preemption may stop, and those that stop already. */
+/** Returns the instances that can be preempted or are already stopping. */
 function evictableOn(state: ClusterState, { cellId, overheadMemoryMb = 0 }: CellPresence): Evictable[] {
   return [...(state.claimsByCell.get(cellId)?.values() ?? [])].flatMap(({ guid, index, slot }) => {
     const record = state.actual.get(guid)?.get(index)?.[slot]?.value;
@@ -148,7 +148,7 @@ function undoOf(cellId: CellId, spec: CellSpec | undefined): string | undefined 
   return spec?.cordon === undefined ? undefined : `skep host uncordon ${cellId}`;
 }
 
-/** Why nothing can be placed on a cell now. Undefined: something can. */
+/** Returns why a cell is unschedulable, or undefined if it is schedulable. */
 function whyUnusable({ engine, troubles }: CellPresence, spec: CellSpec | undefined): string | undefined {
   const because = ({ by, reason }: { by: string; reason: string }): string =>
     reason === '' ? `by ${by}` : `by ${by}: ${reason}`;

@@ -18,7 +18,7 @@ test.each([
   [[waits, buildActual({ presence: 'SUSPECT', state: 'RUNNING', cellId: 'lost' })], true],
   [[waits, buildActual({ presence: 'EVACUATING', state: 'RUNNING', cellId: 'a' })], false],
   [[waits, buildActual({ index: 1, state: 'RUNNING', cellId: 'a' })], false],
-])('an LRP is single if its only instance is on no cell that is present: %#', (actual, expected) => {
+])('an LRP is single if its only instance is not on an online cell: %#', (actual, expected) => {
   expect(isSingle(buildState({ desired: [buildDesired({ instances: 2 })], actual, cells: ['a'] }), web)).toBe(
     expected,
   );
@@ -31,7 +31,7 @@ test.each([
   { fixedPorts: [{ containerPort: 80, hostPort: 80 }] },
   { placement: { ...buildDesired().placement, sticky: true } },
   { placement: { ...buildDesired().placement, maxPerCell: 1 } },
-])('what was listed before is placed as its LRP says now: %j', (change) => {
+])("places a queued instance with its LRP's current settings: %j", (change) => {
   const now = buildDesired(change);
   const state = buildState({ desired: [now], actual: [{ ...waits, home: 'a' as never }] });
   const desired = state.desired.get(web);

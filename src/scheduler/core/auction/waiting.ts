@@ -1,6 +1,6 @@
 /**
- * Work that needs a place, read from the state again when the auction begins. A list from before only says where to
- * look.
+ * Rereads pending workloads from the state when an auction starts. The earlier list only identifies which records to
+ * check.
  */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
@@ -22,7 +22,7 @@ import { towardsTarget } from '../rebalance-step.ts';
 import { besideOld, lrpToPlace, taskToPlace } from '../volumes/storage.ts';
 import { lrpWork } from './work.ts';
 
-/** Work with its record, which the claim compares. */
+/** A workload and its record, whose revision the claim compares. */
 export type Waiting =
   | {
       readonly work: LrpWork;
@@ -36,7 +36,7 @@ export function isLrp(waiting: Waiting): waiting is Extract<Waiting, { work: Lrp
   return waiting.work.kind === 'lrp';
 }
 
-/** Whether an LRP has only one instance, which is on no cell that is present. Most that need a place are like this. */
+/** Whether an LRP has only one instance, which is not on an online cell. This is true of most pending LRPs. */
 export function isSingle(state: ClusterState, guid: ProcessGuid): boolean {
   const indexes = state.actual.get(guid);
   if (indexes?.size !== 1) return false;
@@ -49,7 +49,7 @@ export function isSingle(state: ClusterState, guid: ProcessGuid): boolean {
 }
 
 /**
- * The listed instance as it is now. Undefined: it does not need a place any more.
+ * Returns the listed instance's current state, or undefined if it no longer needs placing.
  *
  * @param heed adds the cells on which its LRP keeps crashing
  */
@@ -73,7 +73,7 @@ export function waitingLrp(
   return { work: heed(towardsTarget(state, plain)), record };
 }
 
-/** Whether the listed work is still right. False when a quick look cannot tell. */
+/** Whether the listed workload is still up to date. False if a quick check is inconclusive. */
 function isAsListed(
   { rules, needs, priority, resources, fixedPorts, home, lastResort, storage, definition = 1 }: LrpWork,
   desired: DesiredLrp,
@@ -87,8 +87,8 @@ function isAsListed(
 }
 
 /**
- * The work that `replace` will cause, if both can share one write. That saves one of three writes when a cell is lost.
- * Undefined: the place depends on the old instance, so `replace` must be written first.
+ * Returns the replacement workload if its placement can share a write with `replace`, which saves one of three writes
+ * when a cell is lost. Undefined if placement depends on the old instance, so `replace` must be written first.
  */
 export function workOfReplace(state: ClusterState, { record }: DecisionOf<'replace'>): LrpWork | undefined {
   const { guid, index, cellId, home, definition = 1 } = record.value;
@@ -100,7 +100,7 @@ export function workOfReplace(state: ClusterState, { record }: DecisionOf<'repla
   return !hasMounts(desired) && desired.everyCell !== true ? lrpWork(desired, index, home) : undefined;
 }
 
-/** The replacement as it is now. Undefined: something has changed, and the converger decides again. */
+/** Returns the replacement's current state, or undefined if something changed and the converger must decide again. */
 export function waitingReplacement(
   state: ClusterState,
   replace: DecisionOf<'replace'>,
@@ -114,7 +114,7 @@ export function waitingReplacement(
   );
 }
 
-/** The listed task as it is now. Undefined: it does not need a place any more. */
+/** Returns the listed task's current state, or undefined if it no longer needs placing. */
 export function waitingTask(state: ClusterState, { guid }: TaskWork): Waiting | undefined {
   const record = state.tasks.get(guid);
   if (record?.value.state !== 'PENDING' || record.value.cellId !== undefined) return undefined;

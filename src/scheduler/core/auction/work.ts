@@ -1,4 +1,4 @@
-/** Instances and tasks that need a place, as the auction sees them. */
+/** Converts pending instances and tasks into auction workloads. */
 
 import type { LrpWork, TaskWork } from '../../../model/auction.ts';
 import { cellOfIndex, type DesiredLrp } from '../../../model/desired-lrp.ts';
@@ -11,8 +11,8 @@ import type { Task } from '../../../model/task.ts';
 const noPorts: readonly number[] = [];
 
 /**
- * An index of an LRP that needs a place. `home` is the cell in its record, and counts only if the LRP is sticky. With one
- * instance on every cell, the LRP says which cell it is.
+ * Builds the workload for an LRP index. `home` comes from its record and only applies to sticky LRPs. With `everyCell`,
+ * the LRP determines the cell.
  */
 export function lrpWork(desired: DesiredLrp, index: number, home?: CellId): LrpWork {
   const { guid, placement, priority, fixedPorts, generation } = desired;
@@ -45,7 +45,9 @@ export function taskWork(guid: TaskGuid, task: Task): TaskWork {
   };
 }
 
-/** What an instance or a task takes from a cell. Sidecars take no slot. A limit of 0 reserves nothing. */
+/**
+ * The resources that an instance or task reserves. Sidecars use no container slot, and a limit of 0 reserves nothing.
+ */
 export function resourcesOf(limits: Limited): Resources {
   return { memoryMb: reservedMb(limits), diskMb: reservedDiskMb(limits), containers: 1 };
 }

@@ -1,4 +1,4 @@
-/** Why an instance is where it is, by the state as it is now. */
+/** Tests explaining an instance's placement from the current state. */
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildState, builtAt } from '../../../../test/kit/builders.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
@@ -9,8 +9,8 @@ const web = 'web' as ProcessGuid;
 const at = (index: number, cellId: string, guid = 'web') =>
   buildActual({ guid, index, state: 'RUNNING', cellId });
 
-describe('an instance', () => {
-  test('on the best cell is told what made the difference, with the terms of the next ones', () => {
+describe('placement scores', () => {
+  test('explain why the current cell is best, and rank the alternatives', () => {
     const state = buildState({
       desired: [buildDesired({ instances: 2, memoryMb: 100 })],
       actual: [at(0, 'a'), at(1, 'b')],
@@ -28,7 +28,7 @@ describe('an instance', () => {
     ]);
     expect(standing?.ranking[2]?.terms.locality).toBe(1_000);
   });
-  test('that could be better off is told where and why', () => {
+  test('identify a better cell and explain why', () => {
     const state = buildState({
       desired: [buildDesired({ instances: 2, memoryMb: 100 })],
       actual: [at(0, 'a'), at(1, 'a')],
@@ -38,7 +38,7 @@ describe('an instance', () => {
       'host b would be a better choice now: it runs fewer instances of the service. The instance stays on a until it is rescheduled',
     );
   });
-  test('with rules lists them, and only cells that obey them compete', () => {
+  test('list the placement rules and rank only cells that satisfy them', () => {
     const placement = placementSchema.parse({ tags: ['gpu'], maxPerCell: 1 });
     const state = buildState({
       desired: [buildDesired({ placement, fixedPorts: [{ containerPort: 8_080, hostPort: 80 }] })],
@@ -51,7 +51,7 @@ describe('an instance', () => {
       candidates: 1,
     });
   });
-  test('is told which cell is its last resort, because its LRP crashed there again and again', () => {
+  test('rank a cell last if the LRP keeps crashing there', () => {
     const crashes = [1, 2, 3, 4, 5].map((ms) => ({ cellId: 'a' as CellId, at: builtAt - ms }));
     const state = buildState({
       desired: [buildDesired({ memoryMb: 100 })],
@@ -67,7 +67,7 @@ describe('an instance', () => {
       ['a', 5],
     ]);
   });
-  test('on a cell that would not take it now says so; one without a cell has no standing', () => {
+  test('report a cell that is no longer eligible, and are undefined without an online cell', () => {
     const placement = placementSchema.parse({ tags: ['gpu'] });
     const desired = [buildDesired({ placement })];
     const moved = buildState({ desired, actual: [at(0, 'a')], cells: ['a'] });

@@ -1,6 +1,6 @@
 /**
- * Why an instance is on its cell, for `skep why NAME/INDEX`. It scores all cells, with its own, as if the instance had
- * no place yet.
+ * Explains an instance's placement for `skep why NAME/INDEX`. Scores all cells, including its own, as if the instance
+ * were not placed yet.
  */
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork, ScoredCell } from '../../../model/auction.ts';
@@ -22,7 +22,7 @@ import { createSpread } from '../auction/spread.ts';
 import { auctionCells } from '../auction/usage.ts';
 import { lrpToPlace } from '../volumes/storage.ts';
 
-/** The placement rules of an LRP in the words of the command line, one phrase for each. */
+/** Describes each of an LRP's placement rules in CLI terms. */
 function rulesText(work: LrpWork): string[] {
   const { rules, needs, storage, fixedPorts, home, isOnEveryCell, priority } = work;
   const describe = (words: string, value: string | number | undefined): string[] =>
@@ -49,7 +49,7 @@ function rulesText(work: LrpWork): string[] {
 
 interface RankedCell extends ScoredCell {
   readonly isHere: boolean;
-  /** How often the LRP crashed there lately, if that is too often. */
+  /** The LRP's recent crash count on this cell, if it makes the cell a last resort. */
   readonly crashes?: number;
 }
 
@@ -93,7 +93,9 @@ export function scorePlacement(
   return { summary, rules: rulesText(work), cells: cells.length, candidates: ranked.length, ranking };
 }
 
-/** Its own cell as it would be without the instance. A cordon does not count, because the instance is there already. */
+/**
+ * Returns the instance's cell as it would be without it. A cordon is ignored, because the instance is already there.
+ */
 function withoutInstance(cell: AuctionCell, work: LrpWork, { state }: ActualLrp): AuctionCell {
   const counts = new Map(cell.instancesByProcess);
   counts.set(work.guid, Math.max(0, (counts.get(work.guid) ?? 0) - 1));

@@ -1,4 +1,4 @@
-/** What would happen if several LRPs were created, changed and removed together. They share the room of the cells. */
+/** Plans creating, updating and removing several LRPs together, sharing the cells' capacity. */
 import type { AuctionCell, LrpWork } from '../../../model/auction.ts';
 import { type DesiredLrp, removeLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
 import type { CellId } from '../../../model/ids.ts';
@@ -18,12 +18,12 @@ import { unwantedStops } from './plan-work.ts';
 export interface ApplicationQuestion {
   readonly kind: 'application';
   readonly commonHome?: CommonHome | undefined;
-  /** In the order in which they begin. With `update`, its instances are replaced. */
+  /** In deployment order. With `update`, the LRP's instances are replaced. */
   readonly lrps: readonly {
     readonly next: DesiredLrp;
     readonly update?: Pick<UpdateQuestion, 'atOnce' | 'stopFirst' | 'noOverlap' | 'canary'> | undefined;
   }[];
-  /** `isFirst`: it is removed before the others begin, so they can have its room. */
+  /** With `isFirst`, the LRP is removed first, which frees its capacity for the others. */
   readonly gone: readonly { readonly lrp: DesiredLrp; readonly isFirst: boolean }[];
 }
 
@@ -86,7 +86,7 @@ export function* planApplication(
       warnings.push(
         `no host can run the only instance of ${question.next.guid} alongside its replacement. Set "order: stop-first" in its update_config to stop the old instance first`,
       );
-    // An update that finds no place returns, and leaves the cells as they were.
+    // An update that cannot be placed rolls back and leaves the cells unchanged.
     if (played.unplaced.length === 0) for (const [cellId, cell] of played.cells) cells.set(cellId, cell);
   }
 
@@ -100,8 +100,8 @@ const isAnywhere: ReadonlySet<string> = new Set(['sticky', 'every-cell', 'mounts
 const fewCells = 64;
 
 /**
- * Each replacement has an auction of its own, which looks at every cell. So in a large cluster one auction first picks the
- * cells that matter. Undefined: all cells.
+ * Each replacement runs its own auction over all cells, so in a large cluster one initial auction narrows down the
+ * candidates. Undefined means all cells.
  */
 function* nearCells(
   state: ClusterState,
@@ -129,7 +129,7 @@ function* nearCells(
 
 function missingOf(state: ClusterState, next: DesiredLrp): LrpWork[] {
   const slots = state.actual.get(next.guid);
-  // The instances of a removed LRP with this name may still stop.
+  // Instances of a removed LRP with the same name may still be stopping.
   const isNew = state.desired.get(next.guid)?.value.epoch !== next.epoch;
   return [...wantedIndexes(next)]
     .filter((index) => isNew || (slots?.get(index)?.ordinary?.value.state ?? 'UNCLAIMED') === 'UNCLAIMED')

@@ -1,4 +1,4 @@
-/** Copies of cells as they would be after a placement or a departure, for plans. The given cells never change. */
+/** Computes how cells would look after adding or removing workloads, for plans. The input cells are never modified. */
 
 import type { ActualLrp, Refusal } from '../../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork, Work } from '../../../model/auction.ts';
@@ -22,18 +22,15 @@ export function cellsById(cells: readonly AuctionCell[]): Map<CellId, AuctionCel
   return new Map(cells.map((cell) => [cell.cellId, cell]));
 }
 
-/**
- * The settings of the brain without the limits for starting containers. These only delay a start, and a plan shows the
- * end.
- */
+/** The auction options without start limits, which only delay a start and do not affect a plan's end state. */
 export function settledOptions(state: ClusterState): AuctionOptions {
   const settings = state.settings?.value ?? defaultBrainSettings;
   return auctionOptions({ ...settings, maxStarting: 0, maxStartingPerCell: 0 });
 }
 
 /**
- * The cell with this work on it.
- * @param starting how many of its containers are starting
+ * Returns the cell with these workloads added.
+ * @param starting how many of their containers are starting
  */
 export function withWork(cell: AuctionCell, work: readonly Work[], starting: number): AuctionCell {
   const instancesByProcess = new Map(cell.instancesByProcess);
@@ -61,7 +58,7 @@ export function withWork(cell: AuctionCell, work: readonly Work[], starting: num
 const takenOn = ({ overheadMemoryMb = 0 }: AuctionCell, { resources }: Work): Resources =>
   withOverhead(resources, overheadMemoryMb);
 
-/** The cell with one of its instances on its way out: it runs until its replacement is ready. */
+/** Returns the cell with one instance marked as evacuating, so that it runs until its replacement is ready. */
 export function withLeaving(cell: AuctionCell, { guid }: LrpWork): AuctionCell {
   const { instancesByProcess, leavingByProcess } = cell;
   return {
@@ -82,9 +79,9 @@ function counted(counts: Counts = new Map(), guid: ProcessGuid, change: number):
 type Counts = ReadonlyMap<ProcessGuid, number>;
 
 /**
- * The cell without one of its instances. Its `notWith` stays in force, because other instances may have the same.
+ * Returns the cell without one instance. Its `notWith` rules still apply, because other instances may share them.
  *
- * @param isLeaving it was on its way out
+ * @param isLeaving whether the instance was evacuating
  */
 export function withoutInstance(cell: AuctionCell, work: LrpWork, isLeaving = false): AuctionCell {
   const counts = isLeaving
@@ -96,7 +93,7 @@ export function withoutInstance(cell: AuctionCell, work: LrpWork, isLeaving = fa
   return { ...cell, ...counts, used, usedDevices, fixedPorts };
 }
 
-/** The cell as it is when nothing may be stopped to make room. */
+/** Returns the cell without any evictable instances. */
 export function withoutPreemption(cell: AuctionCell): AuctionCell {
   return cell.evictable === undefined ? cell : { ...cell, evictable: undefined };
 }
@@ -112,7 +109,9 @@ function cellWithout(state: ClusterState, presence: CellPresence, old: ActualLrp
     : withoutInstance(cell, lrpWork(lrp, old.index), old.presence === 'EVACUATING');
 }
 
-/** What the cell of an old instance would lack for the work if that one were gone. Undefined: the work fits. */
+/**
+ * Returns what the old instance's cell would lack for the workload once that instance is gone, or undefined if it fits.
+ */
 export function lackInPlaceOf(state: ClusterState, old: ActualLrp, work: LrpWork): string | undefined {
   const presence = old.cellId === undefined ? undefined : state.cells.get(old.cellId)?.value;
   if (presence === undefined || lrpOf(state, old) === undefined) return 'room';
@@ -127,9 +126,9 @@ export function lackInPlaceOf(state: ClusterState, old: ActualLrp, work: LrpWork
   return placements.length > 0 ? undefined : (unplaced[0]?.refusal.nearest?.lacks ?? 'room');
 }
 
-/** Why no cell would take the work if the old instance were gone. Undefined: one would. */
+/** Returns why the workload could not be placed even without the old instance, or undefined if it could. */
 export function refusalInsteadOf(state: ClusterState, old: ActualLrp, work: LrpWork): Refusal | undefined {
-  // The usual case, and it spares a look at all cells.
+  // The common case, which avoids checking all cells.
   const mayStay = work.storage !== undefined || isOpen(state, old.cellId);
   if (mayStay && lackInPlaceOf(state, old, work) === undefined) return undefined;
   return auctionWithout(state, old, work).unplaced[0]?.refusal;
@@ -147,7 +146,7 @@ function auctionWithout(state: ClusterState, old: ActualLrp, work: LrpWork) {
   return auction(cells, [work], settledOptions(state));
 }
 
-/** Whether some cell could take the work if it were empty, and nobody had cordoned or drained it. */
+/** Whether the workload would fit on any cell that was empty and schedulable. */
 export function fitsWhenEmpty(state: ClusterState, work: LrpWork): boolean {
   const cells = [...state.cells.values()]
     .filter(({ value }) => work.home === undefined || value.cellId === work.home)

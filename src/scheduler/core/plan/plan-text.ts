@@ -1,4 +1,4 @@
-/** The sentence that sums up each plan. */
+/** Plan result types and their summary sentences. */
 
 import { plural, someOf } from '../../../base/core/text.ts';
 import type { Refusal } from '../../../model/actual-lrp.ts';
@@ -19,7 +19,7 @@ export interface PlannedStop {
   readonly from?: CellId | undefined;
 }
 
-/** What would find no place, and why. */
+/** An instance that could not be placed, and why. */
 export interface PlannedRefusal {
   readonly guid: ProcessGuid;
   readonly index: number;
@@ -30,17 +30,17 @@ export interface PlannedRefusal {
 export interface PlannedVolume {
   readonly volume: string;
   readonly from: CellId;
-  /** Absent: no other cell would take its instances. */
+  /** Unset if no other cell could run its instances. */
   readonly to?: CellId;
   readonly bytes?: number;
   readonly instances: string[];
 }
 
-/** The answer to a question. The API calls it `Plan`. */
+/** The result of a plan. The API calls it `Plan`. */
 export interface PlanOutcome {
   readonly summary: string;
   readonly moves: PlannedMove[];
-  /** What would stop without a replacement: instances beyond the new count, and those that make room for others. */
+  /** Instances that would stop without a replacement, because they are scaled down or preempted. */
   readonly stops: PlannedStop[];
   readonly unplaced: PlannedRefusal[];
   readonly tasks: number;
@@ -53,7 +53,7 @@ export interface PlanOutcome {
   readonly survives?: { readonly cell: boolean; readonly text: string } | undefined;
 }
 
-/** `code` and `reason` say why the replacement cannot start beside it. */
+/** An instance that must stop first. `code` and `reason` explain why its replacement cannot run alongside it. */
 export interface StopFirst {
   readonly guid: ProcessGuid;
   readonly index: number;
@@ -119,7 +119,7 @@ export function rebalanceSummary(moves: number, before: number, after: number): 
 }
 
 interface PlayedUpdate extends Omit<Played, 'displaced'> {
-  /** How many instances have another definition now. */
+  /** Number of instances with an outdated definition. */
   readonly outdated: number;
   readonly stopFirst: readonly StopFirst[];
 }
@@ -163,7 +163,7 @@ function startText(moves: readonly PlannedMove[]): string {
 
 const targets = (moves: readonly PlannedMove[]): number => new Set(moves.map(({ to }) => to)).size;
 
-/** What would find no place or would have to stop. Empty: nothing. */
+/** Describes what could not be placed or would be preempted. Empty if there is nothing. */
 function unplacedText({ unplaced, displaced }: Played): string {
   const stops = displaced.length === 0 ? '' : `${displaced.length} with lower priority would be preempted`;
   if (unplaced.length === 0) return stops;

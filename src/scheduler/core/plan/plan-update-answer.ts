@@ -1,4 +1,4 @@
-/** The answer about an update: where its instances would go, and what to know before. */
+/** Builds the plan for an update: where its instances would go, plus any warnings. */
 import type { Refusal } from '../../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork } from '../../../model/auction.ts';
 import { cellOfIndex, type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
@@ -44,7 +44,7 @@ export function* planUpdate(
   };
 }
 
-/** Instances that belong to a cell which takes nothing new now. */
+/** Warns about `everyCell` instances whose cell is currently unschedulable. */
 function laterWarnings(state: ClusterState, next: DesiredLrp): string[] {
   const later = [...wantedIndexes(next)].filter((index) => !takesPart(state, next, index));
   return later.slice(0, namedMax).map((index) => {
@@ -75,7 +75,9 @@ function roomWarnings({ next }: UpdateQuestion, played: PlayedUpdate): string[] 
   return warnings;
 }
 
-/** Whether it helps to wait for room: perhaps no cell could run it alone, or only one that takes nothing new. */
+/**
+ * Warns if waiting for capacity would not help, because the instance fits no empty cell, or only an unschedulable one.
+ */
 function* limitWarnings(state: ClusterState, { next }: UpdateQuestion): Generator<void, string[]> {
   const cells = (yield* auctionCellsSteps(state)).map((cell) => emptied(cell, next));
   const work = [lrpToPlace(state, next, 0)];
@@ -97,7 +99,7 @@ const neverText = ({ message, nearest }: Refusal): string => {
   return `no host could run the instance, even with no other workloads: ${message}${lacks}`;
 };
 
-/** Its neighbours stay known, because rules may name them. */
+/** Clears a cell's usage, but keeps other LRPs' instance counts for affinity rules. */
 function emptied(cell: AuctionCell, { guid }: DesiredLrp): AuctionCell {
   const instancesByProcess = new Map(cell.instancesByProcess);
   instancesByProcess.delete(guid);

@@ -13,7 +13,7 @@ import { displacedSteps } from './plan-work.ts';
 /** The cell of each index. */
 type Places = ReadonlyMap<number, CellId>;
 
-/** Undefined: nothing of it serves now. */
+/** Returns undefined if no instance is currently serving. */
 export function* survivalOf(
   state: ClusterState,
   question: UpdateQuestion,
@@ -71,7 +71,7 @@ interface Fullest {
   readonly others: number;
 }
 
-/** The cell with the most of them. Of equal ones, the first by name. */
+/** Returns the cell with the most instances. Ties are broken by name. */
 function fullestOf(places: Places): Fullest {
   const counts = new Map<CellId, number>();
   for (const cellId of places.values()) counts.set(cellId, (counts.get(cellId) ?? 0) + 1);
@@ -87,7 +87,7 @@ interface LostCell {
   readonly played: PlayedUpdate;
 }
 
-/** How many instances of the LRP would find no place if the cell were lost at the end of the update. */
+/** Counts the LRP's instances that could not be placed if the cell were lost at the end of the update. */
 function* unplacedWithout(
   state: ClusterState,
   { next }: UpdateQuestion,

@@ -1,4 +1,4 @@
-/** Plans of updates: what would move, what must stop first, and why an update would return. */
+/** Tests update plans: what would move, what must stop first, and why an update would roll back. */
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildState, builtAt } from '../../../../test/kit/builders.ts';
 import { playUpdate, tight, updated } from '../../../../test/kit/updates/update-world.ts';
@@ -14,7 +14,7 @@ import type { UpdateQuestion } from './plan-update.ts';
 const web = 'web' as ProcessGuid;
 type Fields = Partial<Omit<DesiredLrp, 'guid'>>;
 interface Fixture {
-  /** Of memory, on each cell. */
+  /** Memory capacity of each cell, in MiB. */
   readonly room: Readonly<Record<string, number>>;
   /** The cell of each instance. */
   readonly on: readonly string[];
@@ -22,7 +22,7 @@ interface Fixture {
   readonly specs?: readonly CellSpec[];
 }
 
-/** Each instance takes 100 MiB, unless the scene says otherwise. */
+/** Each instance uses 100 MiB unless the fixture overrides it. */
 function planned(
   { room, on, lrp = {}, specs = [] }: Fixture,
   change: Fields = {},
@@ -46,7 +46,7 @@ const firsts = ({ stopFirst = [] }: PlanOutcome): string[] =>
   stopFirst.map(({ index, from, code }) => `${index} ${from} ${code}`);
 const placement = (rules: object) => ({ placement: placementSchema.parse(rules) });
 
-test('with room, every replacement starts beside its old instance', () => {
+test('with enough capacity, each replacement starts alongside its old instance', () => {
   const outcome = planned({ room: { c1: 400, c2: 400 }, on: ['c1', 'c2', 'c1'] });
   expect(outcome).toMatchObject({
     summary: '3 instances of web would be replaced, 1 at a time',
@@ -83,7 +83,7 @@ test.each<[string, Fixture, string[]]>([
     { room: { c1: 900, c2: 900 }, on: ['c1', 'c2'], lrp: placement({ sticky: true }) },
     ['0 c1 sticky', '1 c2 sticky'],
   ],
-])('%s lets the old instances stop first, one after the other', (_, fixture, expected) => {
+])('%s makes the old instances stop first, one at a time', (_, fixture, expected) => {
   const outcome = planned(fixture);
   expect(firsts(outcome)).toEqual(expected);
   expect(moves(outcome)).toEqual(['0 c1>c1', '1 c2>c2']);
@@ -93,7 +93,7 @@ test.each<[string, Fixture, string[]]>([
   expect(outcome.survives?.cell).toBe(false);
 });
 
-test('one free place is enough for all, because each replaced instance leaves its own', () => {
+test('capacity for one extra instance is enough, because each replaced instance frees its own', () => {
   const outcome = planned(
     { room: { c1: 200, c2: 200, c3: 100 }, on: ['c1', 'c1', 'c2', 'c2'] },
     {},
@@ -103,7 +103,7 @@ test('one free place is enough for all, because each replaced instance leaves it
   expect(outcome.moves.map(({ index }) => index)).toEqual([0, 1, 2, 3]);
 });
 
-test('an instance without a place does not hold up the update', () => {
+test('an unplaced instance does not block the update', () => {
   const cells = [buildCell('c1', { capacity: { memoryMb: 250 } })];
   const lrp = buildDesired({
     instances: 2,
@@ -130,7 +130,7 @@ test('each of three cells keeps its instance', () => {
   expect(outcome.survives?.text).toMatch(/at least 2 of 3/);
 });
 
-test('the only instance stops first only if somebody allows it', () => {
+test('a single instance only stops first if stopFirst is set', () => {
   const full: Fixture = { room: { c1: 150 }, on: ['c1'] };
   const refused = planned(full);
   expect(refused.unplaced).toMatchObject([{ index: 0, refusal: { cause: { code: 'no-room' } } }]);
@@ -140,7 +140,7 @@ test('the only instance stops first only if somebody allows it', () => {
   expect(allowed.warnings).toEqual([expect.stringMatching(/^web has only one instance, so it will be down/)]);
 });
 
-test('limits that no cell can meet', () => {
+test('predicts a rollback if no cell can meet the new limits', () => {
   const outcome = planned({ room: { c1: 400, c2: 600 }, on: ['c1', 'c2'] }, { memoryMb: 5_000 });
   expect(outcome.summary).toBe(
     'web would roll back, because web/0 could not be scheduled (insufficient resources: memory)',
@@ -153,7 +153,7 @@ test('limits that no cell can meet', () => {
   ]);
 });
 
-test('the only cell that could run it is being drained', () => {
+test('warns if the only suitable cell is drained', () => {
   const by = { by: 'ann', at: builtAt, reason: '' };
   const specs: CellSpec[] = [{ v: 1, cellId: 'c2' as CellId, cordon: by, drain: { ...by, force: false } }];
   const outcome = planned({ room: { c1: 400, c2: 9_000 }, on: ['c2', 'c2'], specs }, { memoryMb: 5_000 });
@@ -163,7 +163,7 @@ test('the only cell that could run it is being drained', () => {
   ]);
 });
 
-test('a canary, and an LRP of which nothing runs', () => {
+test('summarizes a canary update, and an update with no instances', () => {
   const roomy = { c1: 900, c2: 900 };
   expect(planned({ room: roomy, on: ['c1', 'c2'] }, {}, { canary: 1 }).summary).toMatch(
     /; after replacing 1, the update would wait for your approval$/,
@@ -173,18 +173,18 @@ test('a canary, and an LRP of which nothing runs', () => {
   expect(none.survives).toBeUndefined();
 });
 
-test('a large LRP takes few auctions', () => {
+test('plans an update of 3,000 instances', () => {
   const on = Array.from({ length: 3_000 }, (_, index) => `c${index % 10}`);
   const room = Object.fromEntries(Array.from({ length: 10 }, (_, index) => [`c${index}`, 100_000]));
   const cells = { room, on, lrp: { memoryMb: 10 } };
   expect(planned(cells, {}, { atOnce: 50 }).moves).toHaveLength(3_000);
 });
 
-describe('against the brain itself, over generated clusters that are nearly full', () => {
+describe('compared with the real brain on generated, nearly full clusters', () => {
   const outcomes = new Set<string>();
   const seeds = Array.from({ length: 20 }, (_, index) => index + 1);
 
-  test.each(seeds)('it ends as the plan said (seed %i)', (seed) => {
+  test.each(seeds)('the update ends as planned (seed %i)', (seed) => {
     const state = tight(seed);
     const next = updated(state.desired.get(web)!.value, { memoryMb: 100 + 50 * (seed % 3) });
     const outcome = plan(state, { kind: 'update', next, atOnce: 1, stopFirst: false }, builtAt);
@@ -195,7 +195,7 @@ describe('against the brain itself, over generated clusters that are nearly full
     outcomes.add(JSON.stringify(expected));
   });
 
-  test('all four outcomes were among them', () => {
+  test('the seeds cover all four outcomes', () => {
     expect(outcomes.size).toBe(4);
   });
 });

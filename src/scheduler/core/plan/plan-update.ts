@@ -1,6 +1,6 @@
 /**
- * What an update would do: replaces the instances on a copy of the cells, in the order of the brain and with its auction.
- * The first instance that finds no place ends it, because the LRP would then return to the old definition.
+ * Simulates an update on a copy of the cells, using the brain's order and auction. Stops at the first instance that
+ * cannot be placed, because the LRP would then roll back.
  */
 import type { ActualLrp, Refusal } from '../../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork } from '../../../model/auction.ts';
@@ -28,7 +28,7 @@ import type { PlannedMove, PlannedRefusal, StopFirst } from './plan-text.ts';
 
 export interface UpdateQuestion {
   readonly kind: 'update';
-  /** The LRP as it would be. */
+  /** The LRP after the update. */
   readonly next: DesiredLrp;
   readonly atOnce: number;
   /** The only instance may stop before its replacement starts. */
@@ -44,13 +44,13 @@ export interface PlayedUpdate {
   readonly moves: readonly PlannedMove[];
   readonly unplaced: readonly PlannedRefusal[];
   readonly stopFirst: readonly StopFirst[];
-  /** Instances without a place, which would have none afterwards either. The update does not wait for them. */
+  /** Instances that are unplaced both before and after the update, which does not wait for them. */
   readonly homeless: readonly PlannedRefusal[];
-  /** How many instances have another definition now. */
+  /** Number of instances with an outdated definition. */
   readonly outdated: number;
-  /** It would have a place if its only instance stopped first. */
+  /** Whether the update would fit if the LRP's only instance stopped first. */
   readonly needsStopFirst: boolean;
-  /** Why the task before the update would find no place. */
+  /** Why the pre-update task could not be placed. */
   readonly beforeRefusal: Refusal | undefined;
   /** The cells after the update. */
   readonly cells: ReadonlyMap<CellId, AuctionCell>;
@@ -61,11 +61,11 @@ interface Old {
   readonly work: LrpWork;
   /** The index has no instance yet. */
   readonly isNew?: boolean;
-  /** The container that the replacement takes over from. Undefined: it has none. */
+  /** The instance being replaced, if it has a container. */
   readonly running?: ActualLrp | undefined;
-  /** Its replacement was tried, so it is on its way out. */
+  /** Whether it is evacuating, because its replacement was attempted. */
   readonly isLeaving?: boolean;
-  /** No cell takes it now either. */
+  /** Whether it was already unplaceable before the update. */
   readonly isHomeless?: boolean;
 }
 
@@ -79,17 +79,17 @@ interface Play {
   readonly homeless: PlannedRefusal[];
   readonly stopFirst: StopFirst[];
   needsStopFirst: boolean;
-  /** Old instances whose replacements are ready. They still stop while the next ones are placed. */
+  /** Old instances whose replacements are ready. They are still stopping while the next group is placed. */
   readonly leaving: Old[];
 }
 
-/** An auction looks at all cells, so a large LRP is replaced in larger groups than the real update would use. */
+/** Each auction scans all cells, so a large LRP is simulated in bigger groups than the real update uses. */
 const groupsMax = 50;
 const retriesMax = 200;
 
 /**
  * @param heed adds the cells on which an LRP keeps crashing
- * @param present the cells before the update. Absent: as they are now
+ * @param present the cells before the update. Defaults to their current state
  */
 export function* playUpdate(
   state: ClusterState,
@@ -122,7 +122,7 @@ export function* playUpdate(
     const waiting = yield* placeBeside(play, group);
     for (const old of last) leave(play, old);
     const isStuck = waiting.length === group.length && last.length === 0;
-    // Instances that were replaced have made room.
+    // Retry, because the replaced instances have freed capacity.
     if (!isStuck && ++retries <= retriesMax) queue.unshift(...waiting.map(({ old }) => old));
     else yield* placeInstead(play, waiting, isStuck);
   }
@@ -130,7 +130,7 @@ export function* playUpdate(
   return { ...play, outdated, beforeRefusal: prepared?.unplaced[0]?.refusal };
 }
 
-/** The indexes with another definition. Those that do not serve come first, as in a real update. */
+/** Returns the indexes with an outdated definition. Those that are not serving come first, as in a real update. */
 function outdatedOf(state: ClusterState, next: DesiredLrp, heed: (work: LrpWork) => LrpWork): Old[] {
   const serving: Old[] = [];
   const others: Old[] = [];
@@ -156,7 +156,7 @@ interface Waiting {
   readonly refusal: Refusal;
 }
 
-/** Places the replacements while the old instances run. Answers with those that found no place. */
+/** Places replacements while the old instances are running. Returns those that could not be placed. */
 function* placeBeside(play: Play, chosen: readonly Old[]): Generator<void, Waiting[]> {
   const { next, noOverlap } = play.question;
   const stays = ({ running }: Old): boolean =>
@@ -189,8 +189,8 @@ const sticky = { code: 'sticky', reason: 'its data is on this host' };
 const isBound = { code: 'every-cell', reason: 'it runs one instance per host' };
 
 /**
- * The old instances leave before their replacements have a place.
- * @param isStuck nothing else makes room
+ * Stops the old instances first, then places their replacements.
+ * @param isStuck nothing else will free capacity
  */
 function* placeInstead(play: Play, waiting: readonly Waiting[], isStuck: boolean): Generator<void, void> {
   const going: Old[] = [];
@@ -246,14 +246,14 @@ function stopsFirst(
   stopFirst.push({ guid: work.guid, index: work.index, from: running.cellId, ...why });
 }
 
-/** It takes room until its replacement is ready. */
+/** Marks the old instance as evacuating. It uses capacity until its replacement is ready. */
 function beginToLeave({ cells }: Play, old: Old): Old {
   const cell = old.running?.cellId === undefined ? undefined : cells.get(old.running.cellId);
   if (cell !== undefined && old.isLeaving !== true) cells.set(cell.cellId, withLeaving(cell, old.work));
   return { ...old, isLeaving: true };
 }
 
-/** The old container is gone. */
+/** Frees the old instance's resources. */
 function leave({ state, cells }: Play, { work, running, isLeaving }: Old): void {
   const cell = running?.cellId === undefined ? undefined : cells.get(running.cellId);
   const old = running && lrpOf(state, running);
@@ -262,7 +262,7 @@ function leave({ state, cells }: Play, { work, running, isLeaving }: Old): void 
   }
 }
 
-/** Holds the auction for these replacements. Answers with those that found no place. */
+/** Runs the auction for these replacements. Returns those that could not be placed. */
 function* place(play: Play, group: readonly Old[]): Generator<void, Map<number, Refusal>> {
   yield;
   const { cells, moves, options } = play;
@@ -273,7 +273,7 @@ function* place(play: Play, group: readonly Old[]): Generator<void, Map<number, 
     const { guid, index } = placed as LrpWork;
     const origin = from.get(index);
     moves.push({ guid, index, to: cellId, ...(origin === undefined ? {} : { from: origin }) });
-    // By the next auction it has started.
+    // Assume that it has started by the next auction.
     cells.set(cellId, withWork(cells.get(cellId) as AuctionCell, [placed], 0));
   }
   return new Map(unplaced.map(({ work: item, refusal }) => [(item as LrpWork).index, refusal]));

@@ -13,7 +13,7 @@ import { lrpToPlace, taskToPlace } from '../volumes/storage.ts';
 import type { PlannedStop } from './plan-text.ts';
 
 export interface Displaced {
-  /** Instances that would need a new place, and where each runs now. */
+  /** Instances that would be rescheduled, and their current cells. */
   readonly instances: readonly { readonly work: LrpWork; readonly from: CellId }[];
   /** Tasks that the cells have not started. */
   readonly pendingTasks: readonly TaskWork[];
@@ -24,7 +24,7 @@ export function displacedBy(state: ClusterState, cellIds: Iterable<CellId>): Dis
   return allAtOnce(displacedSteps(state, cellIds));
 }
 
-/** The same in short steps. Each cell is read as it is at that moment. */
+/** Like `displacedBy`, but yields after each cell, so cells are read at different moments. */
 export function* displacedSteps(state: ClusterState, cellIds: Iterable<CellId>): Generator<void, Displaced> {
   const instances: { work: LrpWork; from: CellId }[] = [];
   const pendingTasks: TaskWork[] = [];
@@ -57,15 +57,15 @@ export function unwantedStops(state: ClusterState, next: DesiredLrp): PlannedSto
 }
 
 /**
- * The instance that counts, if it is still wanted. Suspect and evacuating instances have a replacement already, and an
- * instance that was told to stop leaves anyway.
+ * Returns the workload for an ordinary instance that is still desired. Suspect and evacuating instances already have a
+ * replacement, and retired ones are leaving anyway.
  */
 export function wantedWork(state: ClusterState, { guid, index, slot }: ActualRef): LrpWork | undefined {
   if (slot !== 'ordinary' || state.corrupt.has(desiredKey(guid))) return undefined;
   const desired = state.desired.get(guid)?.value;
   const record = state.actual.get(guid)?.get(index)?.ordinary?.value;
   if (desired === undefined || record === undefined || record.retire !== undefined) return undefined;
-  // An instance that belongs to its cell, or must not run twice, goes nowhere else.
+  // `everyCell` and run-once instances are never moved.
   if (!isWanted(desired, index) || desired.everyCell === true || desired.completes === 'must')
     return undefined;
   return lrpToPlace(state, lrpToStart(state, desired, index, record), index, record.home);

@@ -1,4 +1,4 @@
-/** Plans by table, and against what the brain's own functions do to the same state. */
+/** Tests plans with fixed examples, and against the brain's real decisions on the same state. */
 import { describe, expect, test } from 'vitest';
 import {
   buildActual,
@@ -32,7 +32,7 @@ describe('scale', () => {
     cells: [zoned('a1', 'a'), zoned('b1', 'b')],
   });
 
-  test('up: what would start where, and what would not fit', () => {
+  test('up: lists where instances would start, and which would not fit', () => {
     const outcome = plan(state, { kind: 'scale', guid: web, instances: 5 }, builtAt);
     expect(targets(outcome)).toEqual(['web/2 ->a1', 'web/3 ->b1']);
     expect(outcome.unplaced).toMatchObject([
@@ -49,7 +49,7 @@ describe('scale', () => {
     expect(outcome.stops.map(({ index, from }) => `${index} ${from}`)).toEqual(['0 a1', '1 b1']);
   });
 
-  test('what crashed is not placed anew', () => {
+  test('does not reschedule a crashed instance', () => {
     const crashed = buildState({
       desired: [buildDesired({ instances: 2 })],
       actual: [running(0, 'a1'), buildActual({ index: 1, state: 'CRASHED', crashCount: 3 })],
@@ -62,12 +62,12 @@ describe('scale', () => {
   });
 });
 
-/** Its LRP crashed there five times within the window. */
+/** Enough recent crashes to make the cell a last resort. */
 const crashesOn = (cellId: string) =>
   Array.from({ length: defaults.faultyCellCrashes }, () => ({ cellId: cellId as CellId, at: builtAt }));
 const muchLater = builtAt + defaults.faultyCellWindowMs + 1;
 
-test('a cell where it crashed again and again is the last resort of a plan too, and good again later', () => {
+test('plans avoid a cell where the LRP keeps crashing, until the crashes expire', () => {
   const crashed = { ...running(0, 'b1'), crashes: crashesOn('c1') };
   const state = buildState({
     desired: [buildDesired({ instances: 1, memoryMb: 400 })],
@@ -105,7 +105,7 @@ describe('drain and loss', () => {
     );
   });
 
-  test('a loss fails running tasks, and says what would not fit', () => {
+  test('a loss fails running tasks, and reports what would not fit', () => {
     const outcome = plan(state, { kind: 'loseCells', cells: cells('a1', 'c1') }, builtAt);
     expect(targets(outcome)).toEqual(['web/0 a1>b1']);
     expect(outcome.unplaced.map(({ index }) => index)).toEqual([1]);
@@ -113,13 +113,13 @@ describe('drain and loss', () => {
     expect(outcome.summary).toMatch(/^losing a1, c1 would move 1 instance to 1 other host; 1 could not be/);
   });
 
-  test('a zone is all its cells', () => {
+  test('losing a zone loses all its cells', () => {
     expect(plan(state, { kind: 'loseZone', zone: 'b' }, builtAt).summary).toMatch(
       /^losing zone b \(1 host\) would move 1 /,
     );
   });
 
-  test('a loss that the storm guard would hold back says so', () => {
+  test('reports if the storm guard would pause replacements', () => {
     const names = ['a1', 'a2', 'a3', 'a4'];
     const crowded = buildState({ cells: [...names.map((name) => zoned(name, 'a')), zoned('b1', 'b')] });
     const held =
@@ -129,7 +129,7 @@ describe('drain and loss', () => {
     expect(plan(crowded, { kind: 'loseZone', zone: 'b' }, builtAt).summary).not.toMatch(held);
   });
 
-  test('what is suspect, stopping, unwanted or without a definition needs no place', () => {
+  test('ignores suspect, stopping, surplus and orphaned instances', () => {
     const odd = buildState({
       desired: [buildDesired({ instances: 2 })],
       actual: [
@@ -156,7 +156,7 @@ test.each<[string, WhatIf, RegExp]>([
   ['a cell', { kind: 'drain', cells: cells('nope') }, /host "nope" not found/],
   ['a lost cell', { kind: 'loseCells', cells: cells('nope') }, /host "nope" not found/],
   ['a zone', { kind: 'loseZone', zone: 'nope' }, /no hosts found in zone "nope"/],
-])('%s that is not there is refused with what there is', (_, what, message) => {
+])('rejects %s that does not exist, with a hint', (_, what, message) => {
   const state = buildState({ cells: [zoned('a1', 'a')] });
   expect(() => plan(state, what, builtAt)).toThrow(message);
   try {
@@ -167,12 +167,12 @@ test.each<[string, WhatIf, RegExp]>([
   }
 });
 
-describe('against the brain itself, over generated clusters', () => {
+describe('compared with the real brain on generated clusters', () => {
   const seeds = Array.from({ length: 40 }, (_, index) => index + 1);
   const everything = (state: ClusterState): string =>
     JSON.stringify([[...state.actual].map(([guid, slots]) => [guid, [...slots]]), [...state.cells]]);
 
-  test.each(seeds)('what is lost goes where the plan said (seed %i)', (seed) => {
+  test.each(seeds)('lost instances are placed as planned (seed %i)', (seed) => {
     const state = crowd(seed);
     const before = everything(state);
     const lost = cells(seed % 3 === 0 ? 'c0' : 'c1', 'c4');
@@ -181,14 +181,14 @@ describe('against the brain itself, over generated clusters', () => {
     expect(targetsOnly(planned)).toEqual(brainWould(state, { lose: lost }));
   });
 
-  test.each(seeds)('what is drained goes where the plan said (seed %i)', (seed) => {
+  test.each(seeds)('drained instances are placed as planned (seed %i)', (seed) => {
     const state = crowd(seed);
     const drained = cells('c2', seed % 2 === 0 ? 'c0' : 'c5');
     const planned = plan(state, { kind: 'drain', cells: drained }, builtAt);
     expect(targetsOnly(planned)).toEqual(brainWould(state, { drain: drained }));
   });
 
-  test.each(seeds)('a new count goes where the plan said (seed %i)', (seed) => {
+  test.each(seeds)('scaled-up instances are placed as planned (seed %i)', (seed) => {
     const state = crowd(seed);
     const guid = 'lrp-1' as ProcessGuid;
     const planned = plan(state, { kind: 'scale', guid, instances: 9 }, builtAt);

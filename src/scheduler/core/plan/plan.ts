@@ -1,7 +1,4 @@
-/**
- * What would happen if: tries a change on a copy of the cells, with the auction of the brain itself, and says where
- * everything would run.
- */
+/** Simulates a change on a copy of the cells with the brain's own auction, and reports where everything would run. */
 
 import { SkepError, unreachable } from '../../../base/core/errors.ts';
 import { allAtOnce, mapSteps } from '../../../base/core/steps.ts';
@@ -42,19 +39,19 @@ import type { UpdateQuestion } from './plan-update.ts';
 import { planUpdate } from './plan-update-answer.ts';
 import { displacedSteps, unwantedStops } from './plan-work.ts';
 
-/** The question. The API makes it from a `PlanRequest`. */
+/** The change to simulate. The API builds it from a `PlanRequest`. */
 export type WhatIf =
   | { readonly kind: 'scale'; readonly guid: ProcessGuid; readonly instances: number }
   | { readonly kind: 'drain'; readonly cells: readonly CellId[] }
   | { readonly kind: 'loseCells'; readonly cells: readonly CellId[] }
   | { readonly kind: 'loseZone'; readonly zone: string }
   | { readonly kind: 'rebalance'; readonly maxMoves: number }
-  /** The LRP gets another number of instances, or one on every cell, but no other definition. */
+  /** Changes the LRP's instance count or `everyCell` mode, but not its definition. */
   | { readonly kind: 'reshape'; readonly next: DesiredLrp }
   | UpdateQuestion
   | ApplicationQuestion;
 
-/** Gives the cells with what they hold now. */
+/** Returns the cells with their current usage. */
 export type CellsOf = (state: ClusterState) => Generator<void, readonly AuctionCell[]>;
 
 /** Indexes in one step. */
@@ -71,7 +68,7 @@ export function plan(state: ClusterState, what: WhatIf, now: Millis): PlanOutcom
   return allAtOnce(planSteps(state, what, now));
 }
 
-/** The same in short steps. Each record is read as it is at that moment. */
+/** Like `plan`, but yields periodically, so records are read at different moments. */
 export function* planSteps(
   state: ClusterState,
   what: WhatIf,
@@ -226,7 +223,7 @@ function answer(
   return { ...rest, moves, unplaced, stops: [...rest.stops, ...displaced] };
 }
 
-/** Holds the auction that the brain would hold. Tasks take room, but the answer names only instances. */
+/** Runs the auction as the brain would. Tasks use capacity, but the result only lists instances. */
 function* play(
   state: ClusterState,
   cells: readonly AuctionCell[],
@@ -262,7 +259,7 @@ type Named = { readonly guid: ProcessGuid; readonly index: number };
 const byName = (a: Named, b: Named): number =>
   a.guid === b.guid ? a.index - b.index : a.guid < b.guid ? -1 : 1;
 
-/** A cell that is away can be drained too. Nothing moves then. */
+/** An offline cell can also be drained, in which case nothing moves. */
 function drainableCells(state: ClusterState, cellIds: readonly CellId[]): Set<CellId> {
   const isAway = (cellId: CellId): boolean =>
     !state.cells.has(cellId) && (state.claimsByCell.has(cellId) || state.cellSpecs.has(cellId));

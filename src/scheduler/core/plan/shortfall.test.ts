@@ -14,8 +14,8 @@ const room = (memoryMb: number) => ({ memoryMb, diskMb: 100_000, containers: 100
 const shortfallOf = (state: ReturnType<typeof buildState>, guid = 'search', index?: number) =>
   allAtOnce(shortfallSteps(state, guid, index));
 
-describe('what has no place is told', () => {
-  test('how much memory each cell lacks, the nearest first, and the smallest changes that help', () => {
+describe('the shortfall of an unplaced instance', () => {
+  test("lists each cell's missing memory, nearest first, and the smallest fixes", () => {
     const state = buildState({
       desired: [buildDesired({ guid: 'search', memoryMb: 14_000 })],
       actual: [refused],
@@ -37,7 +37,7 @@ describe('what has no place is told', () => {
       { code: 'join', memoryMb: 14_000 },
     ]);
   });
-  test('which tag is missing, and that its lost cell may come back', () => {
+  test('reports a missing tag, and suggests bringing back the lost cell', () => {
     const state = buildState({
       desired: [buildDesired({ guid: 'search', placement: placementSchema.parse({ tags: ['ssd'] }) })],
       actual: [refused, buildActual({ guid: 'search', presence: 'SUSPECT', state: 'RUNNING', cellId: 'e' })],
@@ -51,7 +51,7 @@ describe('what has no place is told', () => {
     ]);
     expect(shortfall?.helps.map(({ code }) => code)).toEqual(['back', 'change', 'join']);
   });
-  test('nothing when it runs, or when nobody knows the name', () => {
+  test('is undefined for a running instance or an unknown name', () => {
     const running = buildActual({ guid: 'search', state: 'RUNNING', cellId: 'a' });
     const state = buildState({
       desired: [buildDesired({ guid: 'search' })],

@@ -1,6 +1,6 @@
 /**
- * What keeps an instance or a task without a place off each cell, and which changes would help. Like the refusals of the
- * auction it uses the auction's own filters, but for every cell and by the state as it is now.
+ * Explains why an unplaced instance or task does not fit each cell, and what would fix it. Uses the auction's filters,
+ * but covers every cell and reflects the current state.
  */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
@@ -15,18 +15,18 @@ import { type CellLack, lackOn, ownCellOf } from '../auction/explain.ts';
 import { auctionCellsSteps } from '../auction/usage.ts';
 import { besideOld, lrpToPlace, taskToPlace } from '../volumes/storage.ts';
 
-/** More cells than this are counted only: those that come next are like them. */
+/** Maximum cells to list. The rest are similar, and are only counted. */
 const listedMax = 12;
 
 export interface CellShortfall {
   readonly cellId: CellId;
-  /** What a container could have there. Absent: nobody knows. */
+  /** Memory available to a new container, if known. */
   readonly freeMemoryMb?: number;
-  /** How much of that is missing. */
+  /** The memory shortfall. */
   readonly missingMemoryMb?: number;
-  /** What else keeps it off. '' when nothing does. */
+  /** Other obstacles, or '' if there are none. */
   readonly also: string;
-  /** When it was lost. Absent: it is there. */
+  /** When the cell was lost. Unset if it is online. */
   readonly lostAt?: number;
 }
 
@@ -37,16 +37,16 @@ export interface Shortfall {
   readonly diskMb: number;
   /** The nearest first, and lost ones last. */
   readonly cells: CellShortfall[];
-  /** Cells that are not listed. */
+  /** Number of cells not listed. */
   readonly more: number;
-  /** Each of them is enough. */
+  /** Possible fixes. Any one is sufficient. */
   readonly helps: Help[];
 }
 
 export interface Help {
   /**
-   * `back`: the lost `cellId` returns. `command`: `text` is run. `ask`: it asks for only `memoryMb`. `change`: `text` is
-   * done. `join`: a cell joins that has `memoryMb` free.
+   * `back`: reconnect the lost `cellId`. `command`: run `text`. `ask`: request only `memoryMb`. `change`: make the
+   * change in `text`. `join`: add a cell with `memoryMb` free.
    */
   readonly code: 'back' | 'command' | 'ask' | 'change' | 'join';
   readonly cellId?: CellId;
@@ -61,7 +61,7 @@ interface Waiting {
   readonly ranOn?: CellId | undefined;
 }
 
-/** In short steps. Undefined when nothing of that name was refused a place. */
+/** Yields periodically. Returns undefined if no workload with that name has a placement error. */
 export function* shortfallSteps(
   state: ClusterState,
   guid: string,
@@ -71,7 +71,7 @@ export function* shortfallSteps(
   if (waiting === undefined) return undefined;
   const { name, work } = waiting;
 
-  // Room would not help then, and the refusal itself says what does.
+  // More capacity would not help here, and the placement error already explains the fix.
   const { wait, home } = work.storage ?? {};
   if (wait !== undefined || (home !== undefined && !isOpen(state, home.cellId))) return undefined;
   const own = ownCellOf(work);
@@ -96,7 +96,7 @@ export function* shortfallSteps(
   return { name, memoryMb, diskMb, cells, more: all.length + lost.length - cells.length, helps };
 }
 
-/** The first that has no place because no cell took it. */
+/** Returns the first matching instance or task with a placement error. */
 function refusedOf(state: ClusterState, guid: string, index: number | undefined): Waiting | undefined {
   const desired = state.desired.get(guid as ProcessGuid)?.value;
   const slots = state.actual.get(guid as ProcessGuid);
@@ -122,7 +122,7 @@ interface Judged {
   readonly lack: CellLack;
 }
 
-/** Cells that take nothing at all come last. */
+/** Unschedulable cells sort last. */
 function byNearness(a: Judged, b: Judged): number {
   const unusable = Number(a.cell.unusable !== undefined) - Number(b.cell.unusable !== undefined);
   if (unusable !== 0) return unusable;
@@ -138,7 +138,7 @@ function shortfallOn({ cellId, unusable }: AuctionCell, lack: CellLack, memoryMb
   return { cellId, freeMemoryMb, missingMemoryMb, also: also.join('; ') };
 }
 
-/** The smallest change first. */
+/** Returns the possible fixes, smallest first. */
 function helpsOf(all: readonly Judged[], work: Work, ranOn: CellId | undefined): Help[] {
   const { memoryMb } = work.resources;
   const helps: Help[] = ranOn === undefined ? [] : [{ code: 'back', cellId: ranOn }];

@@ -1,15 +1,15 @@
 /**
- * Losses whose result is clear without an auction, from the free room alone. This is true for most losses. survive.ts
- * plays the others.
+ * Evaluates a cell or zone loss from free capacity alone, which is enough in most cases. survive.ts simulates the rest
+ * with an auction.
  */
 import type { AuctionCell, Work } from '../../../model/auction.ts';
 import { type ResourceName, type Resources, resourceNames, resourceWords } from '../../../model/resources.ts';
 
-/** Sums over the work that would need a new place. */
+/** Totals for the workloads that would need rescheduling. */
 export class DisplacedSum {
   count = 0;
   tasks = 0;
-  /** None of it has placement rules. */
+  /** Whether all of them are free of placement rules. */
   isPlain = true;
   /** For each resource, the largest and the smallest need among them. */
   largest: Resources = { memoryMb: 0, diskMb: 0, containers: 0 };
@@ -39,11 +39,10 @@ function eachOf(a: Resources, b: Resources, pick: (x: number, y: number) => numb
 }
 
 /**
- * How many instances would find no place, and what they lack. Undefined: only an auction can tell.
+ * Returns how many instances could not be placed and what they lack, or undefined if an auction is needed.
  *
- * An auction refuses work without rules only when every cell is too full for it. So everything fits if there is room
- * for as many of the largest need. Nothing fits if there is no room for one of the smallest. If all needs are equal, as
- * many fit as there is room for.
+ * Workloads without rules are only rejected when every cell is too full. So all fit if there is capacity for that many
+ * of the largest, and none fit if the smallest does not. If all are equal, the count is exact.
  */
 export function plainOutcome(
   cells: readonly AuctionCell[],
@@ -70,7 +69,7 @@ export function plainOutcome(
 const roomIn = (cells: readonly AuctionCell[], need: Resources): number =>
   cells.reduce((sum, cell) => sum + roomOn(cell, need), 0);
 
-/** How often the need fits on a cell. */
+/** Returns how many containers of this size fit on a cell. */
 function roomOn(cell: AuctionCell, need: Resources): number {
   return Math.max(0, Math.min(...resourceNames.map((name) => roomFor(cell, need, name))));
 }

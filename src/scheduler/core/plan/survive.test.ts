@@ -1,4 +1,4 @@
-/** Which losses are survived: by table, and against the plan of each single loss. */
+/** Tests the survivability analysis with fixed examples, and against the plan for each loss. */
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildState, builtAt } from '../../../../test/kit/builders.ts';
 import { crowd } from '../../../../test/kit/scheduler/plan-world.ts';
@@ -27,7 +27,7 @@ function survival(state: ClusterState): Survival {
 const zoned = (id: string, zone: string, memoryMb: number) => buildCell(id, { zone, capacity: { memoryMb } });
 const running = (index: number, cellId: string) => buildActual({ index, cellId, state: 'RUNNING' });
 
-test('room for any one cell and not for zone b: the example of the manual', () => {
+test("survives losing any one cell but not zone b, as in the manual's example", () => {
   const state = buildState({
     desired: [buildDesired({ instances: 4, memoryMb: 200 })],
     actual: [running(0, 'a1'), running(1, 'b1'), running(2, 'b2'), running(3, 'b2')],
@@ -47,11 +47,11 @@ test('room for any one cell and not for zone b: the example of the manual', () =
 test.each([
   [['c1'], false, false],
   [['c1', 'c2'], true, false],
-])('one cell or one zone survives none: %j', (cells, cell, zone) => {
+])('cannot survive losing its only cell or zone: %j', (cells, cell, zone) => {
   expect(survival(buildState({ cells }))).toMatchObject({ cell, zone, worstCells: [], worstZones: [] });
 });
 
-test('a constraint counts, however much room there is', () => {
+test('respects placement rules even with ample capacity', () => {
   const placement = placementSchema.parse({ maxPerCell: 1 });
   const state = buildState({
     desired: [buildDesired({ instances: 2, memoryMb: 1, placement })],
@@ -64,7 +64,7 @@ test('a constraint counts, however much room there is', () => {
   });
 });
 
-describe('says what the plan of each loss says', () => {
+describe('agrees with the plan for each loss', () => {
   test.each(Array.from({ length: 60 }, (_, index) => index + 1))('seed %i', (seed) => {
     const state = crowd(seed);
     const { worstCells, worstZones } = survival(state);
@@ -82,7 +82,7 @@ describe('says what the plan of each loss says', () => {
   });
 });
 
-test('the home of a volume is not called away while it is only thought away', async () => {
+test("does not describe a volume's host as down in a simulated loss", async () => {
   const { state } = await volumePlay(
     {
       desired: [buildDesired({ mounts: [mountOf('data')] })],
@@ -94,7 +94,7 @@ test('the home of a volume is not called away while it is only thought away', as
   expect(survival(state).worstCells).toMatchObject([{ name: 'a', reason: 'volume data is on host a' }]);
 });
 
-test('the copy of a rehearsal need not survive', () => {
+test('ignores rehearsal copies', () => {
   const state = buildState({
     desired: [
       { ...buildDesired({ instances: 2, memoryMb: 400 }), rehearsal: { id: 'a', of: 'db' as ProcessGuid } },

@@ -1,6 +1,6 @@
 /**
- * Which single cell or zone the cluster could lose and still run everything. Each loss is played with the auction
- * itself, in short steps. If the state changes in between, the next round plays it again.
+ * Determines which single cell or zone the cluster could lose and still run everything. Each loss is simulated with the
+ * real auction, in short steps. State changes in between are picked up by the next round.
  */
 
 import type { Refusal } from '../../../model/actual-lrp.ts';
@@ -14,34 +14,37 @@ import { settledOptions, withoutPreemption } from './plan-cells.ts';
 import { displacedBy } from './plan-work.ts';
 import { DisplacedSum, plainOutcome } from './survive-plain.ts';
 
-/** A loss after which some instances would find no place. */
+/** A loss that would leave some instances unplaced. */
 export interface Loss {
   /** The cell or the zone. */
   readonly name: string;
-  /** How many instances would find no place. */
+  /** Number of instances that could not be placed. */
   readonly unplaced: number;
   /** What they would lack, such as `memory`. */
   readonly reason: string;
-  /** Some LRPs of which nothing would run any more, and how many there are. Absent: none, or it is a zone. */
+  /**
+   * A sample of the LRPs that would go down completely. `stopCount` is the total. Unset if there are none, and for
+   * zones.
+   */
   readonly stops?: string[];
   readonly stopCount?: number;
 }
 
 export interface Survival {
-  /** The revision of the state when the first loss was played. */
+  /** The state's revision when the analysis began. */
   readonly revision: number;
   readonly cellCount: number;
   readonly zoneCount: number;
-  /** Any single cell may be lost. False with fewer than two cells. */
+  /** Whether the cluster survives losing any one cell. False with fewer than two cells. */
   readonly cell: boolean;
-  /** Cells that must not be lost, the worst first. */
+  /** Cells whose loss would leave instances unplaced, worst first. */
   readonly worstCells: Loss[];
-  /** Any single zone may be lost. False with fewer than two zones. */
+  /** Whether the cluster survives losing any one zone. False with fewer than two zones. */
   readonly zone: boolean;
   readonly worstZones: Loss[];
 }
 
-/** Asked again for each loss. */
+/** Read again for each simulated loss. */
 export interface SurvivalInput {
   readonly state: ClusterState;
   /** The cells are up to date when all steps have run. */
@@ -53,7 +56,7 @@ const workPerStep = 100;
 const shownMax = 10;
 const stopsShownMax = 3;
 
-/** Each step is short: one clear loss, or one part of an auction. */
+/** Yields after each simple loss or each part of an auction. */
 export function* survivalSteps(input: SurvivalInput): Generator<void, Survival> {
   const { state } = input;
   const { revision } = state;
@@ -95,7 +98,7 @@ function worst(losses: readonly Loss[]): Loss[] {
   return ranked.slice(0, shownMax);
 }
 
-/** Undefined when everything would find a place. */
+/** Returns undefined if everything could be placed. */
 function* playLoss(
   input: SurvivalInput,
   name: string,
@@ -123,7 +126,7 @@ function* playLoss(
   return count === 0 ? undefined : { name, unplaced: count, reason: fewOf([...reasons].sort()) };
 }
 
-/** Which LRPs would stop with the cell. */
+/** Returns the LRPs that would go down completely with the cell. */
 function* playStops(input: SurvivalInput, name: string): Generator<void, Pick<Loss, 'stops' | 'stopCount'>> {
   const { state } = input;
   const cells = (yield* input.cells()).filter(({ cellId }) => cellId !== name).map(withoutPreemption);
@@ -136,14 +139,14 @@ function* playStops(input: SurvivalInput, name: string): Generator<void, Pick<Lo
 }
 
 interface Outcome {
-  /** How many instances of each LRP found no place. */
+  /** Unplaced instance counts by LRP. */
   readonly unplaced: ReadonlyMap<ProcessGuid, number>;
   readonly reasons: ReadonlySet<string>;
 }
 
 function displacedWork(state: ClusterState, cellId: CellId): Work[] {
   const { instances, pendingTasks } = displacedBy(state, [cellId]);
-  // Nobody needs the copy of a rehearsal.
+  // Rehearsal copies do not need to survive.
   const real = instances.filter(({ work }) => state.desired.get(work.guid)?.value.rehearsal === undefined);
   return [...real.map(({ work }) => afterLoss(state, work)), ...pendingTasks];
 }
@@ -174,10 +177,10 @@ function hasOneRecord({ actual }: ClusterState, guid: ProcessGuid): boolean {
 
 const isInstance = (work: Work): work is LrpWork => work.kind === 'lrp';
 
-/** Only `memory`, when all cells lack just that. */
+/** Shortens the reason, for example to `memory` if that is all that the cells lack. */
 function shortText({ message, cause }: Refusal): string {
   const { code, lacking = [], wanted = [], cellId, said } = cause ?? {};
-  // The loss is only played, so the cell is not away.
+  // The loss is only simulated, so do not describe the cell as down.
   if (code === 'volume-home' && said === 'is away') return `volume ${wanted.join(', ')} is on host ${cellId}`;
   return code === 'no-room' && lacking.length > 0 ? lacking.join(', ') : message;
 }

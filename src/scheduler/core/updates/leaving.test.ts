@@ -1,4 +1,4 @@
-/** An old instance stays until its replacement is ready, also when its cell was away in between. */
+/** Tests that an old instance stays until its replacement is ready, even if its cell is briefly lost. */
 import { describe, expect, test } from 'vitest';
 import { buildDrained } from '../../../../test/kit/builders.ts';
 import { LrpPlay } from '../../../../test/kit/cli/lrp-play.ts';
@@ -23,7 +23,7 @@ test.each([
   ['update', { a: 1, b: 1 }],
   ['restart', { a: 2 }],
   ['drain', { a: 1, b: 1 }],
-] as const)('%s on %j: a short loss of the cell stops nothing, and the change ends well', (how, room) => {
+] as const)('%s on %j: briefly losing the cell stops nothing, and the operation succeeds', (how, room) => {
   const { play, old } = begin(how, room);
   for (let losses = 0; losses < 2; losses++) {
     play.lose('a');
@@ -38,7 +38,7 @@ test.each([
   expect(play.rollout?.ended?.problem).toBeUndefined();
 });
 
-test('a replacement on another cell goes on while the old cell comes and goes', () => {
+test('a replacement on another cell is unaffected when the old cell is lost and reconnects', () => {
   const { play } = begin('update', { a: 1, b: 1 });
   const next = play.slots(0).ordinary?.value.instanceGuid;
   play.lose('a');
@@ -54,13 +54,13 @@ test('a replacement that was lost before it served does not push the old instanc
   expect(guidsOf(play.decide())).toContain(old);
 });
 
-test('the old instance of a cell that stays away goes when its replacement is ready', () => {
+test('an old instance on a lost cell is removed once its replacement is ready', () => {
   const { play, old } = begin('update', { a: 1, b: 1 });
   play.lose('a');
   expect(guidsOf(play.decide().started(0).decide())).not.toContain(old);
 });
 
-test('a suspect stays while its replacement runs but is not ready, and serves on when its cell is back', () => {
+test('a suspect stays while its replacement is unready, and is reinstated when its cell reconnects', () => {
   const play = new LrpPlay({ room: { a: 1, b: 1 }, on: ['a'] });
   const [old] = guidsOf(play);
   play.lose('a');
@@ -81,7 +81,7 @@ const earlierChanges = {
 };
 
 describe.each(Object.entries(earlierChanges))('while the old instance of %s leaves', (_name, earlier) => {
-  test.each(['update', 'restart'] as const)('the next %s begins, and ends well', (how) => {
+  test.each(['update', 'restart'] as const)('the next %s starts and succeeds', (how) => {
     const play = earlier();
     expect(play.slots(0).evacuating?.value.state).toBe('RUNNING');
     const before = guidsOf(play);

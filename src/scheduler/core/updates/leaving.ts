@@ -1,7 +1,7 @@
 /**
- * The old instance of an index, while its replacement starts beside it. The same holds for drains, rebalances, restarts
- * and updates: it stays until the replacement is ready. Unlike in Diego, it also stays when the replacement crashes or
- * finds no place, because a working instance is better than none.
+ * Handles an old instance while its replacement starts. In drains, rebalances, restarts and updates alike, it stays
+ * until the replacement is ready. Unlike in Diego, it also stays if the replacement crashes or cannot be placed,
+ * because a working instance is better than none.
  */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
@@ -31,7 +31,7 @@ import {
 import { turnOf } from './rollout.ts';
 import { canPrepare, mayStopNow } from './stop-first.ts';
 
-/** What the evacuating record of a wanted index needs. */
+/** Decides what to do with a desired index's evacuating record. */
 export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp): ReplacementHealth {
   const { state, now } = moment;
   const record = slots.evacuating;
@@ -46,7 +46,7 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   const drain = drainOf(state, cellId);
   if (drain === undefined && ordinary !== undefined && isWantedBack(state, record.value, ordinary.value)) {
     const because = { code: 'returned', definition: record.value.definition ?? 1 } as const;
-    // Clients of a replacement that serves already get a moment to turn away from it.
+    // If the replacement is already serving, give its clients time to move off it.
     return isReady(state, ordinary.value)
       ? { decision: { kind: 'exchange', old: record, ordinary, because } }
       : { decision: { kind: 'recover', suspect: record, ordinary, because } };
@@ -57,7 +57,7 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
     return stopGently(moment, record, { code: 'replaced', cellId: ordinary.value.cellId });
   }
 
-  // If these records cannot be read, nobody knows what the operator wants, so nothing is touched.
+  // If any of these records is unreadable, the operator's intent is unknown, so do nothing.
   const keys = [cellSpecKey(cellId), rebalanceKey, rolloutKey(record.value.guid)];
   if (keys.some((key) => state.corrupt.has(key))) return {};
   if (drain !== undefined) {
@@ -74,7 +74,7 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
     return { decision: { kind: 'retire', record, because, drainedBy: state.cellSpecs.get(cellId) } };
   }
   if (rollout !== undefined) {
-    // Whoever has begun to turn clients away goes.
+    // An instance that is already out of rotation continues to stop.
     const givesWay =
       record.value.turnedAwayAt !== undefined || isNextToGo(state, rollout, record.value.index);
     if (!givesWay || !mayStopNow({ state, rollout, desired }, record.value)) return {};
@@ -88,20 +88,20 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
 }
 
 /**
- * A rollout judges by itself when its replacement is good enough. An outdated one is from an earlier change, and the
- * rollout waits until the instance before it has left.
+ * A rollout evaluates its own replacements. An outdated replacement belongs to an earlier change, whose old instance
+ * must leave before the rollout proceeds.
  */
 const isOnTrial = (rollout: Rollout | undefined, replacement: ActualLrp): boolean =>
   rollout !== undefined && !isOutdated(rollout, replacement);
 
-/** The cell may only be busy, and its container may serve on. So the old instance becomes suspect like any other. */
+/** The cell may only be busy and its container still serving, so the old instance becomes suspect as usual. */
 function leavingLostCell(
   state: ClusterState,
   { ordinary, suspect }: ActualSlots,
   record: Versioned<ActualLrp>,
 ): ReplacementHealth {
   const old = record.value;
-  // It may still write, so its replacement must know of it.
+  // It may still be writing, so keep the record to block its replacement.
   if (writtenAlone(state, old).length > 0) return {};
 
   const lostCell = old.cellId;
@@ -111,7 +111,7 @@ function leavingLostCell(
     return { decision: { kind: 'delete', record, because, lostCell } };
   if (suspect === undefined) return { decision: { kind: 'suspect', record, because, lostCell } };
 
-  // An index has one suspect. The replacement that was lost before it served gives up that place.
+  // An index has only one suspect slot, so delete the replacement that was lost before it served.
   const { cellId } = suspect.value;
   if (!isLost(state, cellId) || writtenAlone(state, suspect.value).length > 0) return {};
   return { decision: { kind: 'delete', record: suspect, because: { ...because, cellId }, lostCell: cellId } };
@@ -120,8 +120,8 @@ function leavingLostCell(
 export const prepareAgainMs = 60_000;
 
 /**
- * In a drain, the replacement may wait only for the old instance to let go of a volume. That one stops when the next
- * cell is prepared. After a failure the cell tries again, because somebody may have mended the cause.
+ * Handles a drain in which the replacement is only waiting for the old instance to release a volume. The old instance
+ * stops once the next cell is prepared. Failed preparations are retried, in case the cause was fixed.
  */
 function handOverVolume(
   moment: Moment,
@@ -145,14 +145,14 @@ function handOverVolume(
   if (isCurrent && preparation.isDone !== true) return {};
   if (isCurrent && now < updatedAt + prepareAgainMs) return { dueAt: updatedAt + prepareAgainMs };
 
-  // People still read the last reason while the cell tries again.
+  // Keep the last failure visible while the cell retries.
   const failure = preparation?.cellId === to ? preparation.failure : undefined;
   return { decision: { kind: 'prepare', record, because, preparation: { cellId: to, failure } } };
 }
 
 /**
- * Whether it makes room for its replacement now. In an update one follows the other: another replacement could take the
- * place, and leave one behind that fits nowhere else.
+ * Whether this instance should stop now to free capacity. Updates do this one at a time, because another replacement
+ * could take the capacity and strand one that fits nowhere else.
  */
 function isNextToGo(state: ClusterState, rollout: Rollout, index: number): boolean {
   if (rollout.stopsFirst !== true) return false;
@@ -163,7 +163,7 @@ function isNextToGo(state: ClusterState, rollout: Rollout, index: number): boole
   return rollout.turns.find((turn) => isCrowded(turn.index))?.index === index;
 }
 
-/** Whether an update returns to what the old instance runs, and its replacement runs what has failed. */
+/** Whether an update is rolling back to the old instance's definition while its replacement runs the failed one. */
 function isWantedBack(state: ClusterState, old: ActualLrp, replacement: ActualLrp): boolean {
   const rollout = activeRollout(state, old.guid);
   if (rollout?.change === undefined) return false;

@@ -1,6 +1,5 @@
 /**
- * How a new instance is judged that replaces another one, and how the old one leaves. Drains, rebalances, restarts and
- * updates all ask here.
+ * Evaluates replacement instances and stops old ones gracefully. Shared by drains, rebalances, restarts and updates.
  */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
@@ -21,12 +20,12 @@ export function isReady(state: ClusterState, lrp: ActualLrp): boolean {
   return lrp.state === 'RUNNING' && lrp.routable && lrp.retire === undefined && !isLost(state, lrp.cellId);
 }
 
-/** `pulling`: a slow pull takes its time. `crashed`: it waits for its next start. `nowhere`: no cell can take it. */
+/** `pulling`: waiting for a slow image pull. `crashed`: in restart backoff. `nowhere`: cannot be placed. */
 export type Progress = 'ready' | 'starting' | 'pulling' | 'crashed' | 'nowhere';
 
 /**
- * How far a replacement is.
- * @param lrp undefined: its record is not made yet
+ * Returns a replacement's progress.
+ * @param lrp undefined if its record does not exist yet
  */
 export function progressOf(state: ClusterState, lrp: ActualLrp | undefined): Progress {
   if (lrp === undefined) return 'starting';
@@ -36,7 +35,7 @@ export function progressOf(state: ClusterState, lrp: ActualLrp | undefined): Pro
   return waitsForImage(state, lrp) ? 'pulling' : 'starting';
 }
 
-/** Whether its cell still pulls a slow image for it. Another cell would have to begin again. */
+/** Whether its cell is still pulling a slow image, which another cell would have to pull from scratch. */
 export function waitsForImage(state: ClusterState, lrp: ActualLrp): boolean {
   if (lrp.state !== 'CLAIMED' || lrp.cellId === undefined) return false;
   const slow = state.cells.get(lrp.cellId)?.value.slowImages;
@@ -50,11 +49,11 @@ export interface ReplacementHealth {
   readonly dueAt?: Millis | undefined;
 }
 
-/** What decides when an instance may stop. */
+/** The inputs that determine when an instance may stop. */
 export interface Moment {
   readonly state: ClusterState;
   readonly now: Millis;
-  /** The newest revision that the rules of all hosts follow: see `RouteWatch`. */
+  /** The latest revision that all hosts' routing rules reflect. See `RouteWatch`. */
   readonly routes: number;
 }
 
@@ -62,15 +61,15 @@ export interface Moment {
 export const isRouted = ({ state, routes }: Moment, { guid }: ActualLrp): boolean =>
   routes !== Number.POSITIVE_INFINITY && state.services.has(guid);
 
-/** When to look again whether all hosts follow a change. */
+/** Returns when to poll again, or undefined if all hosts have applied the record's change. */
 export function followedAt(moment: Moment, record: Versioned<ActualLrp>): Millis | undefined {
   const isFollowed = !isRouted(moment, record.value) || record.revision <= moment.routes;
   return isFollowed ? undefined : moment.now + defaults.routesPollMs;
 }
 
 /**
- * Stops an instance. First all hosts stop sending connections to it. Clients that know its host ports get some time to
- * turn away. Its cell lets running requests end.
+ * Stops an instance gracefully. All hosts stop routing to it first, and clients that use its host ports get a grace
+ * period. Its cell lets in-flight requests finish.
  */
 export function stopGently(
   moment: Moment,

@@ -1,6 +1,6 @@
 /**
- * The command that runs once before an update. Nothing is replaced until it has ended. The brain cancels it when it takes
- * too long, and when nobody wants its update any more.
+ * The pre-update command. Nothing is replaced until it finishes. The brain cancels it if it times out or its update is
+ * abandoned.
  */
 import { defaults } from '../../../model/defaults.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
@@ -13,11 +13,11 @@ import { problemOf } from './turn-progress.ts';
 
 interface CommandVerdict {
   readonly decision?: DecisionOf<'failTask'>;
-  /** When it has used its time. */
+  /** When the command times out. */
   readonly dueAt?: Millis;
 }
 
-/** A command that waits for a cell has a limit already, as every task does. */
+/** Limits running time only. Waiting for a cell is already limited, as for every task. */
 const limitOf = ({ timeoutMs }: Rollout): Millis => Math.max(defaults.updateBeforeMs, timeoutMs);
 
 /** @param desired undefined when the LRP is gone */
@@ -52,7 +52,7 @@ type Prepared =
   | { readonly kind: 'done'; readonly change: RolloutChange }
   | { readonly kind: 'failed'; readonly problem: RolloutProblem };
 
-/** How far the command is. Undefined: there is none, or the update need not wait for it. */
+/** Returns the command's progress, or undefined if there is none or the update need not wait for it. */
 export function commandOf(state: ClusterState, { change }: Rollout): Prepared | undefined {
   const before = change?.before;
   if (change === undefined || before === undefined || before.isDone === true || change.back !== undefined) {

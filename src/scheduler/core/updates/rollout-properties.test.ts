@@ -1,7 +1,6 @@
 /**
- * What holds for every restart and every update, whatever happens beside it: it takes away at most as many instances as it
- * may, an index never has two claims but the old instance and its replacement, and it ends. After an update all instances
- * run one definition.
+ * Property tests for restarts and updates under concurrent events: unavailability stays within the limit, an index has
+ * at most an old instance and its replacement, and the rollout ends. After an update, all instances run one definition.
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -18,7 +17,7 @@ const cells = ['c1', 'c2', 'c3'];
 
 const cluster = fc.record({
   on: fc.array(fc.constantFrom(...cells), { minLength: 1, maxLength: 5 }),
-  /** Free places on each cell, beside those that are taken. */
+  /** Spare instance slots on each cell. */
   free: fc.tuple(fc.nat(2), fc.nat(2), fc.nat(2)),
   sticky: fc.boolean(),
   atOnce: fc.integer({ min: 1, max: 3 }),
@@ -97,7 +96,7 @@ function expectPairs(play: LrpPlay): void {
   }
 }
 
-test('alone, it never takes away more than it may, and replaces all', () => {
+test('an undisturbed restart stays within atOnce and replaces all instances', () => {
   fc.assert(
     fc.property(cluster, fc.array(fc.record({ kind: cellsTurn, pick: fc.nat(5) })), (drawn, steps) => {
       const play = playOf(drawn);
@@ -127,7 +126,7 @@ test('alone, it never takes away more than it may, and replaces all', () => {
   );
 });
 
-test('whatever happens beside it, it ends, and then everything rests', () => {
+test('a restart ends and settles despite concurrent events', () => {
   fc.assert(
     fc.property(cluster, fc.array(step, { maxLength: 30 }), (drawn, steps) => {
       const play = playOf(drawn);
@@ -145,7 +144,7 @@ test('whatever happens beside it, it ends, and then everything rests', () => {
           happen(play, kind, 0);
         }
       }
-      // Whatever does not get on by itself has its deadline.
+      // Let anything that is stuck reach its deadline.
       play.after(400_000).decide();
       for (let round = 0; round < 8; round++)
         for (const kind of ['stop', 'start']) happen(play.decide(), kind, 0);
@@ -161,7 +160,7 @@ const badImage = 'bad:1';
 const isBad = (play: LrpPlay, definition = 1): boolean =>
   play.state.definitions.get(web)?.get(definition)?.value.image === badImage;
 
-/** The cells do what they were told, and two seconds pass. */
+/** Applies the brain's decisions on the cells and advances two seconds. */
 function turn(play: LrpPlay): void {
   play.decide();
   expectPairs(play);
@@ -175,7 +174,7 @@ function turn(play: LrpPlay): void {
 
 const goesOn = (play: LrpPlay): boolean => play.rollout !== undefined && play.rollout.ended === undefined;
 
-/** An operator steers the update, or begins the next one. */
+/** Simulates an operator controlling the update or starting another. */
 function operate(play: LrpPlay, kind: string, pick: number): void {
   const { rollout, now, desired } = play;
   const change = goesOn(play) ? rollout?.change : undefined;
@@ -208,7 +207,7 @@ const running = (play: LrpPlay): number[] => [
   ...new Set(play.records.flatMap(({ value }) => (value.state === 'RUNNING' ? [value.definition ?? 1] : []))),
 ];
 
-test('alone, an update never takes away more than it may, and ends with one definition', () => {
+test('an undisturbed update stays within atOnce and ends with one definition', () => {
   const policy = fc.record({ isBadOne: fc.boolean(), canary: fc.boolean(), stopFirst: fc.boolean() });
   fc.assert(
     fc.property(cluster, policy, ({ atOnce, ...drawn }, { isBadOne, canary, stopFirst }) => {
@@ -222,7 +221,7 @@ test('alone, an update never takes away more than it may, and ends with one defi
         if (goesOn(play) && phaseOf(play.rollout as Rollout) === 'canary') operate(play, 'continue', 0);
         expect(play.ready).toBeGreaterThanOrEqual(count - (hasRoom ? 0 : atOnce));
       }
-      // Its old instance must not stop, so nobody learns whether the new one works.
+      // The only instance may not stop first, so the new definition is never tried.
       const isStuck =
         count === 1 && !drawn.sticky && !stopFirst && drawn.free.every((places) => places === 0);
       const expected = isBadOne ? 'crashed' : undefined;
@@ -234,7 +233,7 @@ test('alone, an update never takes away more than it may, and ends with one defi
   );
 });
 
-test('whatever happens beside an update, it ends, and all instances run one definition', () => {
+test('an update ends with one definition despite concurrent events', () => {
   const kinds = ['update', 'rollback', 'pause', 'continue', 'abort', 'lose', 'back'] as const;
   const change = fc.constantFrom(
     ...kinds,
@@ -268,7 +267,7 @@ test('whatever happens beside an update, it ends, and all instances run one defi
       for (let round = 0; round < 1_500; round++) {
         turn(play);
         if (!goesOn(play) && running(play).length <= 1 && round % 100 === 99) break;
-        // Whoever paused it lets it go on. When both definitions fail, somebody must bring a good one.
+        // Resume a paused update. If both definitions fail, deploy a working one.
         const isPaused = goesOn(play) && ['paused', 'canary'].includes(phaseOf(play.rollout as Rollout));
         if (isPaused && round % 50 === 0) operate(play, round % 100 === 0 ? 'continue' : 'update', 1);
       }

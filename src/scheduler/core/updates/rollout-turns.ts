@@ -1,6 +1,4 @@
-/**
- * Whose turn it is in a rollout. A problem ends a restart, and lets an update return to the definition before.
- */
+/** Chooses which instances a rollout replaces next. A problem ends a restart, or rolls an update back. */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { capabilities } from '../../../model/capabilities.ts';
@@ -36,16 +34,16 @@ import {
 
 interface Next {
   readonly turns: readonly Turn[];
-  /** Absent: it stays as it is. */
+  /** Unset if unchanged. */
   readonly change?: RolloutChange;
   readonly crowdedSince?: Millis | undefined;
   readonly stopsFirst?: boolean;
-  /** It has not ended, although nothing has its turn. */
+  /** The rollout is still active although no instance is being replaced. */
   readonly isWaiting?: boolean;
   readonly dueAt?: Millis | undefined;
 }
 
-/** A turn in progress. */
+/** A replacement in progress. */
 interface OpenTurn {
   readonly turn: Turn;
   readonly fate: Exclude<TurnProgress, { kind: 'over' | 'failed' }>;
@@ -75,7 +73,7 @@ export function nextTurns(work: Work): Next | RolloutProblem {
   const stuck = isFull ? stuckOf(work, going) : undefined;
   if (stuck !== undefined) return stuck;
 
-  // Each turn that ends may leave room for those that wait, so their time begins again.
+  // A finished replacement may free capacity for the waiting ones, so restart their timeouts.
   const kept = going.map(({ turn, fate }) =>
     hasEnded && fate.kind === 'crowded' ? { ...turn, since: now } : turn,
   );
@@ -95,13 +93,13 @@ export function nextTurns(work: Work): Next | RolloutProblem {
   };
 }
 
-/** What keeps the rollout from replacing anything, if there is something. */
+/** Returns whatever currently blocks the rollout from replacing instances. */
 function beforehand(work: Work): Next | RolloutProblem | undefined {
   const { state, rollout } = work;
   const { change, after } = rollout;
   const pause = change?.pause;
   if (pause !== undefined && pause.problem?.code !== 'canary') {
-    // After a problem everything may become as it should be by itself. Then there is nothing to decide any more.
+    // If the problem that paused it resolves itself, the rollout can end without an operator.
     return { turns: [], isWaiting: pause.problem === undefined || isUnfinished(work) };
   }
 
@@ -123,7 +121,7 @@ function beforehand(work: Work): Next | RolloutProblem | undefined {
   return brokenOf(work) ?? preparing(work);
 }
 
-/** One that the rollout started has crashed, also one whose turn is over. */
+/** Detects a crash of any instance that the rollout started, even after its replacement finished. */
 function brokenOf({ state, rollout }: Work): RolloutProblem | undefined {
   const actual = state.actual.get(rollout.guid);
   for (const index of rolloutIndexes(state, rollout)) {
@@ -140,7 +138,7 @@ function brokenOf({ state, rollout }: Work): RolloutProblem | undefined {
 
 function howBroken({ crashReason, crashCause }: ActualLrp): string {
   const why = crashReason ?? 'reason unknown';
-  // A name in capital letters stays.
+  // Lowercase the first word unless it is all capitals.
   const inside = /^[A-Z][a-z]/.test(why) ? why.charAt(0).toLowerCase() + why.slice(1) : why;
   return `${hasStarted(crashCause?.code) ? 'crashed' : 'failed to start'}: ${inside}`;
 }
@@ -153,7 +151,10 @@ function preparing({ state, rollout }: Work): Next | RolloutProblem | undefined 
   return command && { turns: [], isWaiting: true, ...change };
 }
 
-/** Whether none has found a place in time. While one of them gets on, it may still make room for the others. */
+/**
+ * Fails if every replacement timed out waiting for capacity. Any that is progressing may still free capacity for the
+ * others.
+ */
 function crowdedOut(work: Work, going: readonly OpenTurn[]): RolloutProblem | undefined {
   const [first] = going;
   const isLate = going.every(({ fate }) => fate.kind === 'crowded' && fate.dueAt <= work.now);
@@ -162,14 +163,14 @@ function crowdedOut(work: Work, going: readonly OpenTurn[]): RolloutProblem | un
     : undefined;
 }
 
-/** Since when no replacement has found a place, although nothing else of the LRP is leaving one. */
+/** Returns since when all replacements have been unplaced while none of the LRP's instances is stopping. */
 function crowdedSinceOf(work: Work, going: readonly OpenTurn[]): Millis | undefined {
   const { now, rollout } = work;
   const isCrowded = going.length > 0 && going.every(({ fate }) => fate.kind === 'crowded');
   return isCrowded && !isMakingRoom(work) ? Math.min(rollout.crowdedSince ?? now, now) : undefined;
 }
 
-/** Whether an old instance of the LRP is stopping. Then the next one may find room without stopping another. */
+/** Whether an old instance of the LRP is stopping, which may free enough capacity without stopping another. */
 function isMakingRoom({ state, rollout }: Work): boolean {
   for (const [index, { ordinary, evacuating }] of state.actual.get(rollout.guid) ?? []) {
     if ((ordinary?.value.retire ?? evacuating?.value.retire) !== undefined) return true;
@@ -179,8 +180,8 @@ function isMakingRoom({ state, rollout }: Work): boolean {
 }
 
 /**
- * An old instance that must not stop, because its replacement would find no place even then. An update has time for it
- * until the turn ends, unless no cell could ever take the new definition.
+ * Detects a replacement that could not be placed even if its old instance stopped. An update waits until the timeout,
+ * unless no cell could ever run the new definition.
  */
 function stuckOf(work: Work, going: readonly OpenTurn[]): RolloutProblem | undefined {
   const { state, rollout, desired } = work;
@@ -193,7 +194,7 @@ function stuckOf(work: Work, going: readonly OpenTurn[]): RolloutProblem | undef
   return undefined;
 }
 
-/** The turns that begin now, beside those in progress. */
+/** Returns the replacements to start now, in addition to those in progress. */
 function chosenOf(work: Work, going: readonly Turn[]): Turn[] {
   const { state, now, rollout } = work;
   const { watched, outdated } = candidatesOf(work);
@@ -216,7 +217,7 @@ function allowedBy({ state, rollout }: Work, going: readonly Turn[]): number {
   return change.canary - rolloutCounts(state, { ...rollout, turns: [...going] }).done - going.length;
 }
 
-/** Nothing is being replaced now: the update waits for an operator, is watched for a while, or has ended. */
+/** With no replacement in progress, the update waits for an operator, enters its monitoring period, or ends. */
 function settled(work: Work, change: RolloutChange): Next {
   const { now, desired } = work;
   const waits: Next = { turns: [], isWaiting: true };
@@ -228,7 +229,7 @@ function settled(work: Work, change: RolloutChange): Next {
   }
 
   const watchMs = change.back === undefined ? change.watchMs : change.backPace?.watchMs;
-  // What has completed cannot fail later.
+  // Completed instances cannot fail later, so skip monitoring.
   if (watchMs === undefined || desired.completes === 'must') return { turns: [] };
 
   const { replacedAt } = change;
@@ -239,9 +240,9 @@ function settled(work: Work, change: RolloutChange): Next {
 }
 
 interface Candidates {
-  /** They are new, but do not serve. While they have a turn, fewer others stop, and they must become ready in time. */
+  /** Up-to-date indexes that are not serving. They use up `atOnce` slots and must become ready in time. */
   readonly watched: readonly number[];
-  /** They must be replaced. Those that do not serve come first, then those that can begin at once. */
+  /** Indexes to replace: first those not serving, then those that can start immediately. */
   readonly outdated: readonly number[];
 }
 
@@ -250,7 +251,7 @@ function isUnfinished(work: Work): boolean {
   return watched.length + outdated.length > 0;
 }
 
-/** Indexes that can have the next turns. */
+/** Returns the indexes that the rollout can handle next. */
 function candidatesOf(work: Work): Candidates {
   const { state, rollout } = work;
   const watched: number[] = [];
@@ -261,7 +262,7 @@ function candidatesOf(work: Work): Candidates {
     const lrp = slots?.ordinary?.value;
     if (hasTurn(rollout, index)) continue;
     if (slots === undefined || lrp === undefined || lrp.retire !== undefined) {
-      // It starts anew soon. A restart looks at it then. An update must not stop others meanwhile.
+      // It will start again soon. A restart checks it then, but an update must not stop others in the meantime.
       if (rollout.change !== undefined) watched.push(index);
       continue;
     }
@@ -276,7 +277,7 @@ function isWatched({ state, rollout }: Work, { ordinary }: ActualSlots): boolean
   if (lrp === undefined) return false;
   // A restart has nothing to replace where nothing runs.
   if (rollout.change === undefined) return lrp.state === 'CLAIMED';
-  // What did not run before the update may stay so when the LRP returns.
+  // A rollback does not wait for instances that were not running before the update.
   if (rollout.change.back !== undefined && lrp.rollout !== markOf(rollout)) return false;
   return !isReady(state, lrp) && !hasNoPlace(rollout, lrp);
 }

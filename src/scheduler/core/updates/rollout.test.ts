@@ -1,4 +1,4 @@
-/** A restart step by step: whose turn it is, what stops when, and how it ends. */
+/** Tests a rolling restart step by step: replacement order, when instances stop, and how it ends. */
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildDrained, builtAt } from '../../../../test/kit/builders.ts';
 import { LrpPlay } from '../../../../test/kit/cli/lrp-play.ts';
@@ -22,12 +22,12 @@ const isOld = (play: LrpPlay, index: number): boolean => play.slots(index).ordin
 const slotNames = (play: LrpPlay, index: number): string[] =>
   Object.entries(play.slots(index)).flatMap(([name, record]) => (record === undefined ? [] : [name]));
 
-/** Lets the replacement of one instance start, prove itself and take over. */
+/** Starts one replacement, lets it stabilize and stops the old instance. */
 const replace = (play: LrpPlay, index: number): LrpPlay =>
   play.started(index).after(2_000).decide().after(2_000).decide().stopped().decide();
 
-describe('where both can run', () => {
-  test('the new one starts first, and the old one stops when the new one has run for two seconds', () => {
+describe('when old and new instances can overlap', () => {
+  test('starts the new instance first, and stops the old one after two seconds of uptime', () => {
     const play = new LrpPlay(roomy);
     play.restart();
     play.decide();
@@ -39,7 +39,7 @@ describe('where both can run', () => {
     play.started(0).after(1_999).decide();
     expect(play.slots(0).evacuating?.value.retire).toBeUndefined();
     play.after(1).decide();
-    // The next one begins while clients turn away from the old one.
+    // The next replacement begins while clients move off the old instance.
     expect(turns(play)).toEqual([1]);
     expect(play.slots(0).evacuating?.value).toMatchObject({ state: 'RUNNING', routable: false });
     play.after(1_999).decide();
@@ -48,7 +48,7 @@ describe('where both can run', () => {
     expect(play.slots(0).evacuating?.value.retire?.reason).toContain('its replacement is running on');
   });
 
-  test('with a check, the next one begins as soon as the new one is ready', () => {
+  test('with a health check, moves on as soon as the new instance is ready', () => {
     const play = new LrpPlay({ ...roomy, desired: { checks: [{ kind: 'tcp', port: 80 }] } as never });
     play.restart();
     play.decide().started(0, { routable: false }).after(60_000).decide();
@@ -57,7 +57,7 @@ describe('where both can run', () => {
     expect(turns(play.decide())).toEqual([1]);
   });
 
-  test('all are new in the end, one at a time, and the journal and the record say so', () => {
+  test('replaces all instances one at a time, and records the result', () => {
     const play = new LrpPlay(roomy);
     play.restart();
     play.decide();
@@ -72,7 +72,7 @@ describe('where both can run', () => {
     expect(play.rollout).toBeUndefined();
   });
 
-  test('at most atOnce have their turn, and only the indexes that were asked for', () => {
+  test('replaces only the requested indexes, at most atOnce at a time', () => {
     const play = new LrpPlay({ ...roomy, on: ['c1', 'c1', 'c1', 'c1', 'c1'] });
     play.restart({ atOnce: 2, indexes: [1, 2, 4, 9] });
     expect(turns(play.decide())).toEqual([1, 2]);
@@ -83,7 +83,7 @@ describe('where both can run', () => {
     expect([0, 1, 2, 3, 4].filter((index) => isOld(play, index))).toEqual([0, 3]);
   });
 
-  test('an instance that does not serve comes first, and a crashed one starts at once', () => {
+  test('replaces a crashed instance first, skipping its backoff', () => {
     const play = new LrpPlay(roomy);
     const crashed = { index: 2, state: 'CRASHED', crashCount: 9, since: play.now } as const;
     play.put(actualKey(web, 2), buildActual(crashed));
@@ -92,7 +92,7 @@ describe('where both can run', () => {
     expect(play.slots(2).ordinary?.value).toMatchObject({ state: 'CLAIMED', crashCount: 0 });
   });
 
-  test('one that crashed and started anew meanwhile is done', () => {
+  test('treats an instance that crashed and restarted during the rollout as replaced', () => {
     const play = new LrpPlay(roomy);
     play.restart();
     play.decide().crashed(1).decide().started(1).after(2_000).decide();
@@ -102,10 +102,10 @@ describe('where both can run', () => {
   });
 });
 
-describe('where both cannot run', () => {
+describe('when old and new instances cannot overlap', () => {
   const full = { room: { c1: 2, c2: 1 }, on: ['c1', 'c2', 'c1'] };
 
-  test('the old one stops first, and so do those after it', () => {
+  test('stops the old instance first, for this and all later replacements', () => {
     const play = new LrpPlay(full);
     play.restart();
     play.decide();
@@ -129,7 +129,7 @@ describe('where both cannot run', () => {
     expect(play.rollout?.ended).toMatchObject({ done: 3, of: 3 });
   });
 
-  test('an old one that is stopping already makes the room', () => {
+  test('waits for the capacity of an old instance that is already stopping', () => {
     const play = new LrpPlay({ room: { c1: 4 }, on: ['c1', 'c1', 'c1'] });
     play.restart();
     play.decide().started(0).after(2_000).decide();
@@ -140,7 +140,7 @@ describe('where both cannot run', () => {
     expect(play.ready).toBe(3);
   });
 
-  test('a sticky one stops first and returns to its cell', () => {
+  test('stops a sticky instance first and restarts it on the same cell', () => {
     const placement = { tags: [], volumeDrivers: [], notWith: [], sticky: true };
     const play = new LrpPlay({ ...roomy, desired: { placement } });
     for (const { key, value } of play.records) play.put(key, { ...value, home: value.cellId });
@@ -152,7 +152,7 @@ describe('where both cannot run', () => {
     expect(play.slots(0).ordinary?.value).toMatchObject({ state: 'CLAIMED', cellId: 'c1' });
   });
 
-  test('nothing stops when its cell has lost a tag that it needs', () => {
+  test('stops nothing if the cell has lost a required tag', () => {
     const placement = { tags: ['ssd'], volumeDrivers: [], notWith: [], sticky: true };
     const play = new LrpPlay({ ...roomy, desired: { placement } });
     for (const { key, value } of play.records) play.put(key, { ...value, home: value.cellId });
@@ -162,7 +162,7 @@ describe('where both cannot run', () => {
     expect(play.rollout?.ended?.problem?.text).toContain('lacks tag');
   });
 
-  test('nothing stops when its cell takes nothing new: it ends and says why', () => {
+  test('stops nothing if the cells are cordoned, and ends with a reason', () => {
     const play = new LrpPlay(full);
     const who = { by: 'ann', at: builtAt, reason: '' };
     for (const cellId of ['c1', 'c2'] as CellId[]) {
@@ -179,14 +179,14 @@ describe('where both cannot run', () => {
   });
 });
 
-describe('it stops, and the others stay as they are', () => {
+describe('a restart ends and leaves the remaining instances unchanged', () => {
   const spared = (play: LrpPlay): void => {
     expect(play.ready).toBe(3);
     expect([0, 1, 2].map((index) => isOld(play, index))).toEqual([true, true, true]);
     expect(play.told.filter((kind) => kind.startsWith('retire'))).toEqual([]);
   };
 
-  test('when a new one crashes: the old one goes on', () => {
+  test('when a new instance crashes, keeping the old one running', () => {
     const play = new LrpPlay(roomy);
     play.restart();
     play.decide().crashed(0).decide();
@@ -198,7 +198,7 @@ describe('it stops, and the others stay as they are', () => {
     spared(play);
   });
 
-  test('when a new one crashes just after it was ready: clients may use the old one again', () => {
+  test('when a new instance crashes just after becoming ready, restoring traffic to the old one', () => {
     const play = new LrpPlay({ ...roomy, desired: { checks: [{ kind: 'tcp', port: 80 }] } as never });
     play.restart();
     play.decide().started(0).decide();
@@ -208,7 +208,7 @@ describe('it stops, and the others stay as they are', () => {
     spared(play);
   });
 
-  test('when somebody ends it just before an old one stops', () => {
+  test('when it is cancelled just before an old instance stops', () => {
     const placement = { tags: [], volumeDrivers: [], notWith: [], sticky: true };
     const play = new LrpPlay({ ...roomy, desired: { placement } });
     play.restart();
@@ -218,7 +218,7 @@ describe('it stops, and the others stay as they are', () => {
     spared(play);
   });
 
-  test('when a new one crashes after its turn', () => {
+  test('when an already replaced instance crashes', () => {
     const play = new LrpPlay(roomy);
     play.restart();
     replace(play.decide(), 0).crashed(0).decide();
@@ -226,7 +226,7 @@ describe('it stops, and the others stay as they are', () => {
     expect(isOld(play, 1)).toBe(true);
   });
 
-  test('when a new one is not ready in time', () => {
+  test('when a new instance is not ready in time', () => {
     const play = new LrpPlay(roomy);
     play.restart({ timeoutMs: 30_000 });
     play.decide().after(29_999).decide();
@@ -237,7 +237,7 @@ describe('it stops, and the others stay as they are', () => {
     spared(play);
   });
 
-  test('when somebody ends it', () => {
+  test('when it is cancelled', () => {
     const play = new LrpPlay(roomy);
     play.restart();
     play.decide().put(rolloutKey(web), undefined);
@@ -245,7 +245,7 @@ describe('it stops, and the others stay as they are', () => {
     spared(play);
   });
 
-  test('when a server of an older release is there', () => {
+  test('when a server is running an older release', () => {
     const play = new LrpPlay(roomy);
     const server = {
       v: 1,
@@ -265,8 +265,8 @@ describe('it stops, and the others stay as they are', () => {
   });
 });
 
-describe('beside other changes', () => {
-  test('it waits for the rollout of another LRP, and ends when that one stopped', () => {
+describe('with concurrent changes', () => {
+  test("waits for another LRP's rollout, and ends if that one fails", () => {
     const play = new LrpPlay(roomy);
     const after = { guid: 'db' as ProcessGuid, id: 'first' };
     play.restart({ after });
@@ -287,7 +287,7 @@ describe('beside other changes', () => {
     });
   });
 
-  test('a drain of its cell moves the instance, which is new then', () => {
+  test('treats an instance moved by a drain as replaced', () => {
     const play = new LrpPlay(roomy);
     play.put(cellSpecKey('c1' as CellId), buildDrained('c1'));
     play.restart();
@@ -299,7 +299,7 @@ describe('beside other changes', () => {
     expect(play.rollout?.ended).toMatchObject({ done: 3, of: 3 });
   });
 
-  test('a lost cell, a scale to less and a removal end turns', () => {
+  test('handles a lost cell, scaling down and removal during the rollout', () => {
     const play = new LrpPlay(roomy);
     play.restart({ atOnce: 3 });
     play.decide();

@@ -1,9 +1,9 @@
 /**
- * Replaces the instances of an LRP, a few at a time. `stepRollout` gives turns to instances, and judges the
- * replacements. `renewal` begins the replacement of an instance that has its turn. Then the usual rules apply: leaving.ts
- * stops the old instance when the new one is ready, or keeps it when the turn ends without one.
+ * Replaces an LRP's instances a few at a time. `stepRollout` picks the instances and evaluates their replacements, and
+ * `renewal` starts each replacement. leaving.ts then stops the old instance once the new one is ready, or keeps it if
+ * the replacement fails.
  *
- * The engine does not know why instances are replaced. It asks `isOutdated` and follows the policy in the record.
+ * Restarts and updates share this code, which relies only on `isOutdated` and the policy in the record.
  */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
@@ -36,7 +36,7 @@ import type { Work } from './turn-progress.ts';
 interface RolloutVerdict {
   /** This must be written before anything else is decided about the LRP. */
   readonly decision?: DecisionOf<'stepRollout' | 'failTask'>;
-  /** The indexes that have their turn. */
+  /** The indexes currently being replaced. */
   readonly turns: readonly number[];
   readonly dueAt?: Millis | undefined;
 }
@@ -93,7 +93,7 @@ export function stepRollout(state: ClusterState, guid: ProcessGuid, now: Millis)
 const progressOf = ({ turns, crowdedSince, stopsFirst, change }: Rollout): string =>
   JSON.stringify([turns, crowdedSince, stopsFirst, change]);
 
-/** @param step undefined: the record is deleted */
+/** @param step undefined to delete the record */
 function decided(
   state: ClusterState,
   rollout: Versioned<Rollout>,
@@ -109,7 +109,7 @@ function decided(
   return { turns: [], decision: { kind: 'stepRollout', rollout, next, because, ...redefined, ...failure } };
 }
 
-/** A restart ends. An update returns to the definition before. */
+/** Handles a failure by ending a restart, or rolling an update back. */
 function failed(
   work: Work,
   record: Versioned<Rollout>,
@@ -133,7 +133,9 @@ function failed(
   );
 }
 
-/** Its only instance had failed with `noRestart` before the update. The rollback would run that script once more. */
+/**
+ * Whether the only instance had already failed with `noRestart` before the update, so that a rollback would rerun it.
+ */
 function wouldRepeatFailure({ state, rollout, desired }: Work, from: number): boolean {
   const hadNone = desired.instances === 1 && rollout.turns.some((turn) => turn.hadNone === true);
   return hadNone && rollout.change?.back === undefined && lrpAt(state, desired, from)?.noRestart === true;
@@ -159,7 +161,7 @@ function causeOf(rollout: Rollout): MoveCause {
   return { code: rollout.change?.back === undefined ? 'updated' : 'returned', definition };
 }
 
-/** Begins the replacement of an instance that has its turn. The new one starts first, if both can run at once. */
+/** Starts replacing an instance that the rollout has selected. The new one starts first if both can run at once. */
 export function renewal(moment: Moment, slots: ActualSlots, desired: DesiredLrp): ReplacementHealth {
   const { state } = moment;
   const record = slots.ordinary;
@@ -172,14 +174,15 @@ export function renewal(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   }
 
   const because = causeOf(rollout);
-  // It waits after crashes from before, whatever it runs.
+  // Skip the backoff from earlier crashes, whichever definition it runs.
   if (record.value.state === 'CRASHED')
     return { decision: { kind: 'restart', record, because, isAfresh: true } };
   if (record.value.state === 'UNCLAIMED' || !isOutdated(rollout, record.value)) return {};
   if (record.value.state === 'COMPLETED')
     return { decision: { kind: 'restart', record, because, isAfresh: true } };
   if (record.value.state === 'CLAIMED') return { decision: { kind: 'retire', record, because } };
-  // Something else of this index still leaves. It may wait for this one to become ready, which an outdated one need not.
+  // An earlier instance of this index is still evacuating and may be waiting for this one. This one is outdated, so
+  // stop it unless it is ready.
   if (slots.evacuating !== undefined) {
     return isReady(state, record.value) ? {} : { decision: { kind: 'retire', record, because } };
   }
@@ -189,7 +192,9 @@ export function renewal(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   return mayStopNow(work, record.value) ? stopGently(moment, record, because) : {};
 }
 
-/** The cell of a suspect is back during its turn. It serves on, and its replacement need not begin again. */
+/**
+ * Handles a suspect whose cell reconnects while it is being replaced. It keeps serving, and its replacement continues.
+ */
 export function suspectIsRenewed(
   state: ClusterState,
   { suspect: record, evacuating }: ActualSlots,

@@ -21,11 +21,14 @@ interface Work {
   readonly desired: DesiredLrp;
 }
 
-/** Whether nobody even tries to start the new one first. A sticky instance may write to what its replacement needs. */
+/**
+ * Whether to stop the old instance without trying to overlap. A sticky instance may write to data that its replacement
+ * needs.
+ */
 export function mustStopFirst({ state, rollout, desired }: Work, old: ActualLrp): boolean {
   if (isSticky(state, desired, old) || runsOnce(state, old) || rollout.change?.noOverlap === true)
     return true;
-  // After a restart the new container gets what the old one has in a VOLUME of the image.
+  // After a restart, the new container inherits the old one's image VOLUME data.
   const takesItsPlace = rollout.stopsFirst === true || cellWithData(old) !== undefined;
   return rollout.change === undefined && takesItsPlace && isOpen(state, old.cellId);
 }
@@ -33,16 +36,19 @@ export function mustStopFirst({ state, rollout, desired }: Work, old: ActualLrp)
 export const writesData = (lrp: DesiredLrp | undefined): boolean =>
   allMounts(lrp ?? {}).some(({ readOnly }) => readOnly !== true);
 
-/** Whether it belongs to its cell, or it or its replacement writes to a mount. */
+/** Whether the instance is pinned to its cell, or it or its replacement writes to a mount. */
 export const isSticky = (state: ClusterState, desired: DesiredLrp, old: ActualLrp): boolean =>
   desired.everyCell === true ||
   [desired, lrpOf(state, old)].some((lrp) => lrp?.placement.sticky || writesData(lrp));
 
-/** Whether its cell can neither find nor pull the new image. Then nothing would run in its place. */
+/** Whether its cell neither has nor can pull the new image, so that no replacement could run there. */
 export const lacksImage = ({ change }: Rollout, { cellId }: ActualLrp): boolean =>
   change?.back === undefined && cellId !== undefined && change?.withoutImage?.includes(cellId) === true;
 
-/** Whether the replacement then fits in its place, or where its mounts or its policy let it go. Otherwise the old instance must not stop. */
+/**
+ * The old instance may only stop first if the replacement would then fit on its cell, or elsewhere if its mounts or
+ * policy allow that.
+ */
 export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp): boolean {
   const { change } = rollout;
   const work = lrpToPlace(state, desired, old.index, old.home);
@@ -50,17 +56,17 @@ export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp):
     work.storage === undefined && change?.noOverlap !== true
       ? isOpen(state, old.cellId) && lackInPlaceOf(state, old, work) === undefined
       : refusalInsteadOf(state, old, work) === undefined;
-  // A restart takes the same room, but the cell may have lost a tag, a device or a right since.
+  // A restart needs the same capacity, but the cell may since have lost a tag, device or privilege.
   if (change === undefined) return fits();
   if (lacksImage(rollout, old)) return false;
 
-  // Without its only instance the LRP serves nobody, so an operator must allow it.
+  // Stopping the only instance causes downtime, so an operator must allow it.
   const isAlone = wantedInstances(desired) === 1 && old.routable && !isSticky(state, desired, old);
   const isAllowed = change.stopFirst || change.noOverlap === true || change.back !== undefined;
   return (!isAlone || isAllowed || runsOnce(state, old)) && fits();
 }
 
-/** Whether the servers and this cell know preparations. */
+/** Whether all servers and this cell support preparations. */
 export function canPrepare(state: ClusterState, cellId: CellId | undefined): boolean {
   const { preparations } = capabilities;
   const cell = cellId && state.cells.get(cellId)?.value;
@@ -68,8 +74,8 @@ export function canPrepare(state: ClusterState, cellId: CellId | undefined): boo
 }
 
 /**
- * Whether the old instance runs on, because no cell has all that its replacement needs yet. A rollback does not wait
- * with a failed instance that serves nobody.
+ * Whether the old instance must keep running until a cell has prepared its replacement. A rollback does not wait if the
+ * instance is not serving anyway.
  */
 export function awaitsPreparation({ state, rollout }: Work, old: ActualLrp): boolean {
   const isUseless = rollout.change?.back !== undefined && !old.routable;

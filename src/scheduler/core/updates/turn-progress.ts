@@ -1,4 +1,4 @@
-/** How far the replacement of one instance is while it has its turn in a rollout. */
+/** Tracks the progress of one instance's replacement in a rollout. */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { requestWaitMsOf } from '../../../model/cell-spec.ts';
@@ -24,7 +24,7 @@ import { lrpToPlace } from '../volumes/storage.ts';
 import { progressOf } from './replacement.ts';
 import { awaitsPreparation, lacksImage, mayStopFirst, mustStopFirst } from './stop-first.ts';
 
-/** What everything about a rollout needs to know. */
+/** The context shared by all rollout decisions. */
 export interface Work {
   readonly state: ClusterState;
   readonly now: Millis;
@@ -35,9 +35,12 @@ export interface Work {
 export type TurnProgress =
   | { readonly kind: 'over' }
   | { readonly kind: 'going'; readonly dueAt?: Millis }
-  /** The old instance runs on while this cell gets what the replacement needs. That has a deadline of its own. */
+  /** The old instance keeps running while this cell prepares the replacement, which has its own deadline. */
   | { readonly kind: 'preparing'; readonly cellId: CellId; readonly dueAt?: undefined }
-  /** The replacement finds no place while the old instance runs. `dueAt` may be over: others may still make room. */
+  /**
+   * The replacement cannot be placed while the old instance runs. `dueAt` may have passed, because others can still
+   * free capacity.
+   */
   | { readonly kind: 'crowded'; readonly old: ActualLrp; readonly why: string; readonly dueAt: Millis }
   | { readonly kind: 'failed'; readonly problem: RolloutProblem };
 
@@ -55,15 +58,15 @@ export function turnProgress(work: Work, turn: Turn): TurnProgress {
   const progress = progressOf(state, lrp);
   const isNew = lrp !== undefined && !isOutdated(rollout, lrp);
   if (isNew && progress === 'ready') return steadyFate(work, lrp);
-  // A move or a restore ends by itself, and says nothing about the new definition.
+  // A volume move or restore ends on its own, and is not the new definition's fault.
   if (lrp?.placementError?.cause?.code === 'volume-held') return { kind: 'going' };
   if ((hadNone === true || isBack(rollout, slots)) && hasNoPlace(rollout, lrp)) return { kind: 'over' };
   if (progress === 'pulling' || isHeld(state, slots)) return { kind: 'going' };
 
-  // Nothing gets on while nobody leads, as when all hosts are off.
+  // Exclude time without a leader, such as when all hosts are off.
   const led = Math.min(state.leader?.value.since ?? 0, now);
   const madeAt = isNew ? Math.min(lrp.since, now) : 0;
-  // The old instance may still use the time that it has to stop.
+  // Allow for the old instance's stop grace period.
   const freeAt = lrp?.cellId === undefined || lrp.retire !== undefined ? stoppedBy(state, slots) : 0;
   const begunAt = Math.max(since, led, madeAt, freeAt);
   const dueAt = begunAt + timeoutOf(work, lrp);
@@ -74,7 +77,7 @@ export function turnProgress(work: Work, turn: Turn): TurnProgress {
   return dueAt <= now ? { kind: 'failed', problem: lateOf(work, index, lrp) } : { kind: 'going', dueAt };
 }
 
-/** The instance, if it is an old one that runs and must stop before its replacement starts. */
+/** Returns the instance if it is running, outdated and must stop before its replacement starts. */
 function stoppingFirst(work: Work, lrp: ActualLrp | undefined): ActualLrp | undefined {
   const isOld = lrp?.state === 'RUNNING' && isOutdated(work.rollout, lrp) && lrp.retire === undefined;
   return isOld && mustStopFirst(work, lrp) ? lrp : undefined;
@@ -98,20 +101,23 @@ function preparationOf(
   return { kind: 'failed', problem: problemOf('unprepared', text, index) };
 }
 
-/** A one-shot instance may work for as long as the command before an update. */
+/** A one-shot instance gets the same time limit as a pre-update command. */
 function timeoutOf({ state, rollout }: Work, lrp: ActualLrp | undefined): number {
   const isWorking = lrp?.state === 'RUNNING' && !isOutdated(rollout, lrp) && runsOnce(state, lrp);
   return isWorking ? Math.max(rollout.timeoutMs, defaults.updateBeforeMs) : rollout.timeoutMs;
 }
 
-/** Whether the LRP returns to what its old instance still runs. That one may wait for a place in a drain, not here. */
+/**
+ * Whether the LRP is rolling back to the definition that its evacuating instance still runs. Any wait for capacity then
+ * belongs to the drain, not the rollout.
+ */
 const isBack = (rollout: Rollout, { evacuating }: ActualSlots): boolean =>
   rollout.change?.back !== undefined && evacuating !== undefined && !isOutdated(rollout, evacuating.value);
 
-/** It must be ready for a while. One that ran before the rollout has done so. */
+/** A replacement must stay ready for a while. An instance that predates the rollout already has. */
 function steadyFate({ now, rollout, desired }: Work, lrp: ActualLrp): TurnProgress {
   if (lrp.rollout !== markOf(rollout) || lrp.state === 'COMPLETED') return { kind: 'over' };
-  // It may have become ready long after it began to run. The record is written then.
+  // It may have become ready long after it started. `updatedAt` reflects that change.
   const readyAt = rollout.change === undefined ? lrp.since : lrp.updatedAt;
   const steadyAt = readyAt + (rollout.change?.steadyMs ?? steadyMsOf(desired));
   const isFuture = readyAt > now + defaults.clockErrorMs;
@@ -122,20 +128,20 @@ function steadyFate({ now, rollout, desired }: Work, lrp: ActualLrp): TurnProgre
 const steadyMsOf = ({ checks, readinessChecks }: DesiredLrp): number =>
   checks.length + readinessChecks.length > 0 ? 0 : defaults.rolloutSteadyMs;
 
-/** When the old instance has stopped, if it uses all of its time. 0: none is stopping. */
+/** Returns when the stopping instance's grace period ends, or 0 if none is stopping. */
 function stoppedBy(state: ClusterState, { ordinary, evacuating }: ActualSlots): Millis {
   const old = ordinary?.value.retire === undefined ? evacuating?.value : ordinary.value;
   if (old?.retire === undefined) return 0;
   return old.retire.since + requestWaitMsOf(state.settings?.value) + stopTimeMs(lrpOf(state, old));
 }
 
-/** Whether nothing replaces it yet, because its cell was lost together with many others. */
+/** Whether the storm guard has paused its replacement. */
 function isHeld(state: ClusterState, { suspect }: ActualSlots): boolean {
   const cellId = suspect?.value.cellId;
   return cellId !== undefined && pausedCells(state.roster?.value).has(cellId);
 }
 
-/** The old instance that keeps the place which the replacement needs, and why there is no other. */
+/** Returns the old instance whose capacity the replacement needs, and why it fits nowhere else. */
 function crowdedBy(
   work: Work,
   { ordinary, evacuating }: ActualSlots,
@@ -144,7 +150,7 @@ function crowdedBy(
   const first = stoppingFirst(work, lrp);
   if (first !== undefined)
     return mayStopFirst(work, first) ? undefined : { old: first, why: whyKept(work, first) };
-  // What was refused for another definition says nothing about this one.
+  // Ignore placement errors from a different definition.
   const isTried = lrp?.state === 'UNCLAIMED' && !isOutdated(work.rollout, lrp);
   const why = isTried ? lrp.placementError?.message : undefined;
   const old = evacuating?.value;

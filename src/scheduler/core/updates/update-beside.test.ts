@@ -1,4 +1,4 @@
-/** What an update may not wait for, and what two definitions of one LRP take from a cell. */
+/** Tests what an update does not wait for, and resource usage while two definitions run side by side. */
 import { expect, test } from 'vitest';
 import { buildActual, buildDrained } from '../../../../test/kit/builders.ts';
 import { LrpPlay } from '../../../../test/kit/cli/lrp-play.ts';
@@ -8,7 +8,7 @@ import { auctionCells } from '../auction/usage.ts';
 
 const turns = (play: LrpPlay): number[] => play.rollout?.turns.map(({ index }) => index) ?? [];
 
-test('the next replacement begins while clients still turn away from the old instance', () => {
+test('starts the next replacement while clients are still moving off the old instance', () => {
   const play = new LrpPlay({ room: { c1: 9 }, on: ['c1', 'c1'] });
   play.update();
   play.decide().started(0).after(10_000).decide();
@@ -19,7 +19,7 @@ test('the next replacement begins while clients still turn away from the old ins
   expect(play.after(2_000).decide().slots(0).evacuating?.value.retire).toBeDefined();
 });
 
-test('the only cell that fits is drained meanwhile: the old instances serve on, and the LRP returns', () => {
+test('keeps the old instances serving and rolls back if the only suitable cell is drained', () => {
   const play = new LrpPlay({ room: { c1: 9 }, on: ['c1', 'c1'] });
   play.update();
   play.decide().put(cellSpecKey('c1' as CellId), buildDrained('c1'));
@@ -32,7 +32,7 @@ test('the only cell that fits is drained meanwhile: the old instances serve on, 
   expect(play.desired.generation).toBe(1);
 });
 
-test('each instance takes from its cell what its own definition says', () => {
+test('each instance reserves the resources of its own definition', () => {
   const play = new LrpPlay({ room: { c1: 9 }, on: ['c1'], desired: { memoryMb: 100 } });
   play.update({}, {}, { memoryMb: 300 });
   const running = { state: 'RUNNING', cellId: 'c1', index: 0 } as const;

@@ -13,7 +13,7 @@ const web = 'web' as ProcessGuid;
 const command = 'web-before-2' as TaskGuid;
 const hourMs = 60 * 60_000;
 
-/** The command has begun to run, and the update waits for it. */
+/** Sets up an update that is waiting for its running pre-update command. */
 function waiting(policy: Partial<Rollout> = {}): LrpPlay {
   const play = new LrpPlay({ room: { c1: 9, c2: 9 }, on: ['c1', 'c2', 'c1'] });
   const task = buildTask({ guid: command, state: 'RUNNING', cellId: 'c1', startedAt: play.now });
@@ -41,14 +41,14 @@ describe('a command that hangs', () => {
     expect([definitions(play), play.desired.generation]).toEqual([[1, 1, 1], 1]);
   });
 
-  test('has more time when each replacement has more', () => {
+  test('gets more time if the update has a longer timeout', () => {
     const play = waiting({ timeoutMs: 3 * hourMs });
     play.after(3 * hourMs - 1).decide();
     expect(taskOf(play)?.state).toBe('RUNNING');
     expect(taskOf(play.after(1).decide())?.failureReason).toBe('it did not finish within 180 minutes');
   });
 
-  test('is cancelled also while the update is paused', () => {
+  test('is cancelled even while the update is paused', () => {
     const play = waiting();
     const { change } = updateOf(play);
     play.put(rolloutKey(web), pauseUpdate(updateOf(play), change, { at: play.now, by: 'ann' }));
@@ -57,7 +57,7 @@ describe('a command that hangs', () => {
   });
 });
 
-test('a command ends with the update that somebody aborts', () => {
+test('aborting the update cancels the command', () => {
   const play = waiting();
   const problem = { code: 'aborted', text: 'ann went back' };
   const { next, lrp } = returnUpdate(play.state, play.desired, updateOf(play), {
@@ -72,7 +72,7 @@ test('a command ends with the update that somebody aborts', () => {
   expect(updateOf(play).ended?.problem).toEqual(problem);
 });
 
-test('a command ends with the LRP that somebody removes', () => {
+test('removing the LRP cancels the command', () => {
   const play = waiting();
   play.put(desiredKey(web), removeLrp(play.desired, play.now));
   play.decide();

@@ -1,11 +1,11 @@
-/** Updates that replace several instances at a time where there is hardly any room. */
+/** Tests updates that replace several instances at a time on nearly full clusters. */
 import { expect, test } from 'vitest';
 import { playUpdate, tight, updated } from '../../../../test/kit/updates/update-world.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 
 const web = 'web' as ProcessGuid;
 
-/** Clusters of `tight`, where some replacements must wait until others have made room. */
+/** In these `tight` clusters, some replacements must wait for others to free capacity. */
 test.each([
   { seed: 37, memoryMb: 150, atOnce: 3 },
   { seed: 49, memoryMb: 150, atOnce: 3 },
@@ -13,13 +13,16 @@ test.each([
   { seed: 22, memoryMb: 150, atOnce: 2 },
   { seed: 3, memoryMb: 100, atOnce: 3 },
   { seed: 30, memoryMb: 100, atOnce: 5 },
-])('what succeeds one at a time succeeds with $atOnce (seed $seed)', ({ seed, memoryMb, atOnce }) => {
-  const play = (count: number) => {
-    const state = tight(seed);
-    const lrp = state.desired.get(web)?.value;
-    if (lrp === undefined) throw new Error('there is no LRP');
-    return playUpdate(state, updated(lrp, { memoryMb }), count);
-  };
-  expect(play(1).hasReturned).toBe(false);
-  expect(play(atOnce).hasReturned).toBe(false);
-});
+])(
+  'an update that succeeds one instance at a time also succeeds with atOnce $atOnce (seed $seed)',
+  ({ seed, memoryMb, atOnce }) => {
+    const play = (count: number) => {
+      const state = tight(seed);
+      const lrp = state.desired.get(web)?.value;
+      if (lrp === undefined) throw new Error('there is no LRP');
+      return playUpdate(state, updated(lrp, { memoryMb }), count);
+    };
+    expect(play(1).hasReturned).toBe(false);
+    expect(play(atOnce).hasReturned).toBe(false);
+  },
+);

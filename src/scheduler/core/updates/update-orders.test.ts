@@ -1,4 +1,4 @@
-/** An update and what comes from outside: an operator's orders, other changes of the LRP and its cells, and a command before it. */
+/** Tests updates with operator actions, concurrent LRP and cell changes, and pre-update commands. */
 import { describe, expect, test } from 'vitest';
 import { buildDrained, buildTask } from '../../../../test/kit/builders.ts';
 import { LrpPlay } from '../../../../test/kit/cli/lrp-play.ts';
@@ -26,15 +26,15 @@ describe('canaries', () => {
     expect([phase(play), running(play)]).toEqual(['canary', [2, 2, 1]]);
     return play.after(3_600_000).decide();
   };
-  test('wait for an operator, who lets the update go on', () => {
+  test('wait until an operator continues the update', () => {
     const play = finish(steer(begun(), 'continue'), { least: 3 });
     expect([running(play), problem(play)]).toEqual([[2, 2, 2], undefined]);
   });
-  test('wait for an operator, who goes back', () => {
+  test('wait until an operator rolls back', () => {
     const play = finish(steer(begun(), 'abort'), { least: 3 });
     expect([running(play), problem(play)?.code]).toEqual([[1, 1, 1], 'aborted']);
   });
-  test('bring the old definition back when one fails', () => {
+  test('trigger a rollback if one fails', () => {
     const play = begun();
     play.put(actualKey(web, 1), { ...play.slots(1).ordinary!.value, routable: false });
     play.decide().after(300_000).decide();
@@ -52,7 +52,7 @@ describe('a pause', () => {
     finish(steer(play, 'continue'), { least: 3 });
     expect(running(play)).toEqual([2, 2, 2]);
   });
-  test('holds also what would bring the old definition back, until the update goes on', () => {
+  test('defers a rollback until the update is resumed', () => {
     const play = new LrpPlay(roomy);
     play.update();
     steer(replace(play.decide(), 0), 'pause').decide().crashed(0).decide().started(0).decide();
@@ -60,7 +60,7 @@ describe('a pause', () => {
     finish(steer(play, 'continue'));
     expect([running(play), problem(play)?.code]).toEqual([[1, 1, 1], 'crashed']);
   });
-  test('works while all are watched, and on the way back', () => {
+  test('works during monitoring and during a rollback', () => {
     const play = new LrpPlay(roomy);
     play.update();
     play.decide();
@@ -73,8 +73,8 @@ describe('a pause', () => {
   });
 });
 
-describe('beside other changes', () => {
-  test('a second update goes on from what the first one reached, and returns to what is known to work', () => {
+describe('with concurrent changes', () => {
+  test('a second update takes over from the first, and rolls back to the last good definition', () => {
     for (const bad of [undefined, 3]) {
       const play = new LrpPlay(roomy);
       play.update();
@@ -85,7 +85,7 @@ describe('beside other changes', () => {
     }
   });
 
-  test('going back to a definition leaves those alone that still run it', () => {
+  test('a rollback does not replace instances that still run the target definition', () => {
     const play = new LrpPlay(roomy);
     play.update();
     replace(play.decide(), 0);
@@ -99,7 +99,7 @@ describe('beside other changes', () => {
     expect([1, 2].map((index) => play.slots(index).ordinary?.value.instanceGuid)).toEqual(old);
   });
 
-  test('a crash of an old instance gets the old definition, and the update goes on', () => {
+  test('a crashed old instance restarts with the old definition, and the update continues', () => {
     const play = new LrpPlay(roomy);
     play.update();
     play.decide().crashed(2).decide();
@@ -107,7 +107,7 @@ describe('beside other changes', () => {
     expect(running(finish(play, { least: 2 }))).toEqual([2, 2, 2]);
   });
 
-  test.each([1, 6, 0])('scaling to %i', (instances) => {
+  test.each([1, 6, 0])('the update completes after scaling to %i', (instances) => {
     const play = new LrpPlay(roomy);
     play.update();
     replace(play.decide(), 0);
@@ -123,7 +123,7 @@ describe('beside other changes', () => {
     ]);
   });
 
-  test('a drain and a lost cell', () => {
+  test('the update completes despite a drain and a lost cell', () => {
     const play = new LrpPlay({ room: { c1: 9, c2: 9, c3: 9 }, on: ['c1', 'c2', 'c3'] });
     play.update();
     replace(play.decide(), 0);
@@ -134,7 +134,7 @@ describe('beside other changes', () => {
     expect(new Set(play.records.map(({ value }) => value.cellId))).toEqual(new Set(['c1']));
   });
 
-  test('a removal ends it', () => {
+  test('removing the LRP ends the update', () => {
     const play = new LrpPlay(roomy);
     play.update();
     play.decide().put(desiredKey(web), removeLrp(play.desired, play.now));
@@ -169,7 +169,7 @@ describe('the command before an update', () => {
       }),
     );
 
-  test('ends well: the update begins', () => {
+  test('succeeds: the update begins', () => {
     const play = begun();
     ended(play, false);
     expect(running(finish(play, { least: 3 }))).toEqual([2, 2, 2]);

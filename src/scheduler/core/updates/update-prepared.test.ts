@@ -1,4 +1,4 @@
-/** An instance that stops first does so only when a cell has all that its replacement needs. */
+/** Tests that an instance only stops first once a cell has prepared its replacement. */
 import { describe, expect, test } from 'vitest';
 import { buildCell } from '../../../../test/kit/builders.ts';
 import { LrpPlay } from '../../../../test/kit/cli/lrp-play.ts';
@@ -17,7 +17,7 @@ function waiting(change: Partial<RolloutChange>, containers: number, on = ['c1']
   return wait(play);
 }
 
-/** For longer than the time of a turn. */
+/** Advances past the replacement timeout. */
 function wait(play: LrpPlay): LrpPlay {
   for (let round = 0; round < 40; round++) play.decide().work().after(10_000);
   return play;
@@ -36,8 +36,8 @@ const failedOf = (play: LrpPlay) => play.state.definitions.get(web)?.get(2)?.val
 describe.each([
   ['by its policy', { noOverlap: true }, 9],
   ['for lack of room', { stopFirst: true }, 1],
-])('an only instance that stops first %s', (_, change, room) => {
-  test('serves during a long download', () => {
+])('a single instance that stops first %s', (_, change, room) => {
+  test('keeps serving during a long download', () => {
     const play = waiting(change, room);
     expect([play.ready, stops(play)]).toEqual([1, []]);
     finish(answer(play));
@@ -54,7 +54,7 @@ describe.each([
   });
 });
 
-test('a definition has run when only its second instance is not prepared', () => {
+test('does not set neverRan if only the second replacement fails to prepare', () => {
   const play = wait(answer(waiting({ noOverlap: true }, 9, ['c1', 'c1'])));
   finish(answer(wait(answer(play, 'the disk is full'))));
   expect([running(play), problem(play)?.code, failedOf(play)?.neverRan]).toEqual([
@@ -78,7 +78,7 @@ describe('a rollback', () => {
     expect(running(play)).toEqual([1, 1]);
   });
 
-  test('pauses when the cell cannot get it', () => {
+  test('pauses if the cell cannot get the earlier image', () => {
     const play = wait(answer(returning(), 'manifest unknown'));
     expect([play.ready, play.rollout?.change?.pause?.problem?.code]).toEqual([2, 'unprepared']);
   });

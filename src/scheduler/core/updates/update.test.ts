@@ -1,4 +1,4 @@
-/** An update step by step: what runs when, and how the LRP returns when the new definition fails. */
+/** Tests an update step by step, including the rollback when the new definition fails. */
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell } from '../../../../test/kit/builders.ts';
 import { LrpPlay } from '../../../../test/kit/cli/lrp-play.ts';
@@ -18,7 +18,7 @@ import { defaults } from '../../../model/defaults.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { actualKey, cellSpecKey, presenceKey } from '../../../store/core/keys.ts';
 
-test('one at a time gets the new definition, and after a minute the update ends', () => {
+test('replaces one instance at a time, and ends after a minute of monitoring', () => {
   const play = new LrpPlay(roomy);
   play.update();
   play.decide();
@@ -33,7 +33,7 @@ test('one at a time gets the new definition, and after a minute the update ends'
   expect(play.records).toHaveLength(3);
 });
 
-describe('when the new definition fails, the old instances serve on', () => {
+describe('the old instances keep serving when the new definition fails', () => {
   const isAsBefore = (play: LrpPlay): void => {
     expect([phase(play), running(play), play.desired.generation]).toEqual(['ended', [1, 1, 1], 1]);
     expect([stops(play), play.records.length]).toEqual([[], 3]);
@@ -72,7 +72,7 @@ describe('when the new definition fails, the old instances serve on', () => {
     expect(problem(play)?.text).toBe('the replacement of web/0 was not ready within 300 s');
   });
 
-  test('because no cell could ever take it', () => {
+  test('because it fits no cell', () => {
     const play = new LrpPlay(roomy);
     play.update({}, {}, { memoryMb: 4_000 });
     play.decide().after(1_000).decide();
@@ -80,7 +80,7 @@ describe('when the new definition fails, the old instances serve on', () => {
     expect(problem(play)).toMatchObject({ code: 'no-place', index: 0 });
   });
 
-  test('because it finds no place in time', () => {
+  test('because it cannot be placed in time', () => {
     const play = new LrpPlay({ room: { c1: 3 }, on: ['c1', 'c1', 'c1'] });
     play.put(cellSpecKey('c1' as CellId), {
       v: 1,
@@ -96,8 +96,8 @@ describe('when the new definition fails, the old instances serve on', () => {
   });
 });
 
-describe('the LRP returns', () => {
-  test('when one crashes after its turn', () => {
+describe('the LRP rolls back', () => {
+  test('when an already replaced instance crashes', () => {
     const play = new LrpPlay(roomy);
     play.update();
     replace(play.decide(), 0).started(1).after(8_000).crashed(0).decide();
@@ -106,7 +106,7 @@ describe('the LRP returns', () => {
     expect([running(play), problem(play)?.code]).toEqual([[1, 1, 1], 'crashed']);
   });
 
-  test('when one crashes while all are watched', () => {
+  test('when an instance crashes during monitoring', () => {
     const play = new LrpPlay(roomy);
     play.update();
     play.decide();
@@ -117,7 +117,7 @@ describe('the LRP returns', () => {
     expect(play.rollout?.ended).toMatchObject({ done: 3, problem: { code: 'crashed', index: 1 } });
   });
 
-  test('when one stays unhealthy while all are watched', () => {
+  test('when an instance stays unhealthy during monitoring', () => {
     const play = new LrpPlay(roomy);
     play.update();
     play.decide();
@@ -130,7 +130,7 @@ describe('the LRP returns', () => {
     expect(running(play)).toEqual([1, 1, 1]);
   });
 
-  test('and pauses when the old definition fails too. An operator lets it try again', () => {
+  test('and pauses if the old definition also fails, until an operator resumes it', () => {
     const play = new LrpPlay(roomy);
     play.update();
     play.decide();
@@ -142,7 +142,7 @@ describe('the LRP returns', () => {
     expect([phase(play), running(play)]).toEqual(['ended', [1, 1, 1]]);
   });
 
-  test('and ends by itself when all became well during its pause', () => {
+  test('and ends automatically if the instances recover while it is paused', () => {
     const play = new LrpPlay({ ...roomy, on: ['c1'] });
     play.update();
     replace(play.decide(), 0).crashed(0).decide().started(0).crashed(0).decide();
@@ -151,8 +151,8 @@ describe('the LRP returns', () => {
   });
 });
 
-describe('where both cannot run at once', () => {
-  test('the old one stops first, and the next one tries again to start first', () => {
+describe('when old and new instances cannot overlap', () => {
+  test('stops the old instance first, but tries to overlap again for each replacement', () => {
     const play = new LrpPlay({ room: { c1: 2, c2: 1 }, on: ['c1', 'c2', 'c1'] });
     play.update();
     finish(play, { least: 2 });
@@ -160,7 +160,7 @@ describe('where both cannot run at once', () => {
     expect(play.told.filter((kind) => kind.startsWith('evacuate'))).toHaveLength(3);
   });
 
-  test('the time in which the old one finishes its requests does not count against the new one', () => {
+  test("excludes the old instance's request drain time from the timeout", () => {
     const desired = { fixedPorts: [{ containerPort: 80, hostPort: 80 }] };
     const play = new LrpPlay({ room: { c1: 9, c2: 9 }, on: ['c1', 'c2'], desired });
     play.update();
@@ -178,7 +178,7 @@ describe('where both cannot run at once', () => {
       '--max-per-cell',
       { placement: { tags: [], volumeDrivers: [], notWith: [], sticky: false, maxPerCell: 1 } },
     ],
-  ])('because of %s', (_, desired) => {
+  ])('completes despite %s, and overlaps if another cell is free', (_, desired) => {
     const play = new LrpPlay({ room: { c1: 9, c2: 9 }, on: ['c1', 'c2'], desired });
     play.update();
     finish(play, { least: 1 });
@@ -189,7 +189,7 @@ describe('where both cannot run at once', () => {
     expect(running(free)).toEqual([2, 2]);
   });
 
-  test('one makes room at a time, so that no replacement takes the place of another', () => {
+  test('frees capacity one instance at a time, so replacements do not compete for it', () => {
     const play = new LrpPlay({ room: { c1: 1, c2: 1, c3: 1 }, on: ['c1', 'c2', 'c3'] });
     play.update({}, { atOnce: 3 });
     finish(play, { least: 2 });
@@ -215,7 +215,7 @@ describe('where both cannot run at once', () => {
     return play;
   };
 
-  test('a sticky one returns to its cell, and clients turn away first', () => {
+  test('takes a sticky instance out of rotation, then replaces it on the same cell', () => {
     const play = sticky();
     play.update();
     play.decide().after(1_999).decide();
@@ -225,7 +225,7 @@ describe('where both cannot run at once', () => {
     expect(play.records.map(({ value }) => value.cellId)).toEqual(['c1', 'c2', 'c1']);
   });
 
-  test('a sticky one stays when its cell has no way to the new image', () => {
+  test('keeps a sticky instance if its cell cannot get the new image', () => {
     const play = sticky();
     const cells = ['c1', 'c2'] as CellId[];
     play.update({ withoutImage: cells });
@@ -234,7 +234,7 @@ describe('where both cannot run at once', () => {
     expect(problem(play)?.text).toMatch(/host c\d does not have image web:2 and could not pull it/);
   });
 
-  test('a sticky one stays when its neighbour has left, and the reason names the neighbour', () => {
+  test('keeps a sticky instance if its sameCellAs target is missing, and reports the target', () => {
     const play = sticky();
     play.update({}, {}, { placement: { ...placement, sameCellAs: 'db' as ProcessGuid } });
     finish(play, { least: 3 });
@@ -242,7 +242,7 @@ describe('where both cannot run at once', () => {
     expect(problem(play)?.text).toBe('web/0 cannot be replaced: host c1 lacks an instance of "db"');
   });
 
-  test('a sticky one stays when its cell could not take the new definition', () => {
+  test('keeps a sticky instance if the new definition does not fit its cell', () => {
     const play = sticky();
     play.update({}, {}, { memoryMb: 4_000 });
     finish(play, { least: 3 });
@@ -250,7 +250,7 @@ describe('where both cannot run at once', () => {
   });
 });
 
-test('the time of a slow pull does not count', () => {
+test('excludes a slow pull from the timeout', () => {
   const play = new LrpPlay(roomy);
   play.update();
   play.decide();
@@ -263,7 +263,7 @@ test('the time of a slow pull does not count', () => {
   expect([running(play), problem(play)]).toEqual([[2, 2, 2], undefined]);
 });
 
-test('time without a leader does not count', () => {
+test('excludes time without a leader from the timeout', () => {
   const play = new LrpPlay(roomy);
   play.update();
   play.decide().after(3_600_000);
@@ -272,8 +272,8 @@ test('time without a leader does not count', () => {
   expect(running(play)).toEqual([2, 2, 2]);
 });
 
-describe('instances that did not run before', () => {
-  test('come first, and a crashed one does not wait for its time', () => {
+describe('instances that were not running before the update', () => {
+  test('are replaced first, skipping any crash backoff', () => {
     const play = new LrpPlay(roomy);
     play.put(actualKey(web, 2), buildActual({ index: 2, state: 'CRASHED', crashCount: 9, since: play.now }));
     play.update();
@@ -284,7 +284,7 @@ describe('instances that did not run before', () => {
     expect(running(finish(play, { least: 2 }))).toEqual([2, 2, 2]);
   });
 
-  test('may have no place after the update either', () => {
+  test('are skipped if they still cannot be placed', () => {
     const play = new LrpPlay({ room: { c1: 2 }, on: ['c1', 'c1'], desired: { instances: 3 } });
     play.decide().update();
     finish(play, { least: 1 });
@@ -292,7 +292,7 @@ describe('instances that did not run before', () => {
     expect([problem(play), running(play)]).toEqual([undefined, [2, 2, 2]]);
   });
 
-  test('do not keep the LRP from returning', () => {
+  test('do not block a rollback', () => {
     const play = new LrpPlay({ room: { c1: 3 }, on: ['c1', 'c1'], desired: { instances: 4 } });
     play.decide().work().decide().update();
     finish(play, { least: 2, bad: 2 });
@@ -300,7 +300,7 @@ describe('instances that did not run before', () => {
   });
 });
 
-test('an instance that was away until the update had ended is replaced when it is back', () => {
+test('replaces an instance that missed the update once its cell reconnects', () => {
   const play = new LrpPlay({ room: { c1: 3, c2: 1 }, on: ['c1', 'c1', 'c2', 'c1'] });
   play.put(presenceKey('c2' as CellId), undefined);
   play.decide().update();

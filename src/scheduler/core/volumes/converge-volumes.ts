@@ -1,4 +1,4 @@
-/** What volumes mean for instances and tasks that have a cell already. */
+/** Volume-related decisions for instances and tasks that are already placed. */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
@@ -15,7 +15,7 @@ import { isLost } from '../cell-watch.ts';
 import { isForgotten } from '../every-cell.ts';
 import { type Moment, type ReplacementHealth, stopGently } from '../updates/replacement.ts';
 
-/** Why nothing with these volumes may run on the cell now. A record that cannot be read stops nothing. */
+/** Returns why these volumes cannot be used on the cell now. Unreadable records are ignored. */
 export function whyNotOn(
   state: ClusterState,
   uses: readonly VolumeUse[],
@@ -34,7 +34,7 @@ export function whyNotOn(
   return holdCause;
 }
 
-/** What must happen to an index before anything else. Undefined: its volumes ask for nothing. */
+/** Returns a volume-related decision that takes precedence for this index, if any. */
 export function volumeDecision(
   moment: Moment,
   { suspect, evacuating, ordinary }: ActualSlots,
@@ -49,7 +49,7 @@ export function volumeDecision(
   return undefined;
 }
 
-/** Decides whether an instance must go, because a volume has moved, is held, or lies on a forgotten cell. */
+/** Decides whether to remove an instance because a volume has moved, is held, or is on a forgotten cell. */
 function decideForInstance(
   moment: Moment,
   record: Versioned<ActualLrp>,
@@ -64,7 +64,8 @@ function decideForInstance(
   const uses = volumesOf(lrp, record.value);
   const because = whyNotOn(state, uses, cellId);
   const hasMoved = because?.code === 'volume-moved';
-  // It runs at most once, as a task does. So a hold waits for it, and only an operator repeats it after a loss.
+  // Like a task, it runs at most once. So a hold waits for it to finish, and only an operator can rerun it after a
+  // loss.
   if (lrp.completes === 'must' && (!hasMoved || isLost(state, cellId))) return undefined;
 
   if (isLost(state, cellId)) {
@@ -76,7 +77,7 @@ function decideForInstance(
   if (presence === 'SUSPECT') return hasMoved ? { decision: { kind: 'delete', record, because } } : undefined;
   if (because === undefined || retire !== undefined) return undefined;
 
-  // Clients can turn away only if other instances keep running.
+  // A graceful stop only helps if other instances keep serving.
   const othersKeepRunning =
     !hasMoved && desired.instances > 1 && uses.every(({ mount }) => mount.each === true);
   return othersKeepRunning

@@ -58,7 +58,7 @@ export function* volumeMoves(
   });
 }
 
-/** The volume of an instance that belongs to its cell is of no use elsewhere. */
+/** Whether this is an `everyCell` instance's per-host volume, which is useless elsewhere. */
 function isOfItsCell(state: ClusterState, id: VolumeId): boolean {
   if (!id.name.endsWith(`.${volumeOf(state, id)?.home}`)) return false;
   const isOnEveryCell = (guid: ProcessGuid) =>

@@ -1,4 +1,4 @@
-/** The filters for mounts. Work without mounts never meets them. */
+/** Filters for mounts. Workloads without mounts skip them. */
 
 import type { Refusal } from '../../../model/actual-lrp.ts';
 import type { AuctionCell, Work } from '../../../model/auction.ts';
@@ -47,7 +47,7 @@ const hostFolders: Filter = {
   passes: (seat, work) => deniedOn(seat, work).length === 0,
   cause: ({ storage }) => ({
     code: 'host-folders',
-    // Every cell allows the files with the time zone.
+    // Omit the time zone files, which every cell allows.
     wanted: storage?.folders.filter((folder) => hostMountRefusal(folder)).map(({ source }) => source),
   }),
   lack(seat, work) {
@@ -80,7 +80,10 @@ const volumeHome: Filter = {
   },
 };
 
-/** An instance starts on a full home, because it may be what makes room. Only a new volume avoids such a cell. */
+/**
+ * Only new volumes avoid a full disk. An instance with an existing volume still starts, because it may be what frees
+ * space.
+ */
 const diskForVolumes: Filter = {
   name: 'disk for volumes',
   applies: ({ storage }) => storage !== undefined && storage.fresh.length > 0,
@@ -109,12 +112,12 @@ export const storageFilters: readonly Filter[] = [
   volumesReady,
 ];
 
-/** The refusal of work whose volumes keep it off every cell, whatever room there is. */
+/** Returns a refusal if the workload's volumes rule out every cell, regardless of capacity. */
 export function storageRefusal(cells: readonly AuctionCell[], { storage }: Work): Refusal | undefined {
   const { home, wait } = storage ?? {};
   const cell = home && cells.find(({ cellId }) => cellId === home.cellId);
   const isClosed = home !== undefined && (cell === undefined || cell.unusable !== undefined);
-  // The old instance does not stop while its home takes no replacement.
+  // If the home is unavailable, report that instead, because the old instance will not stop until it can be replaced.
   if (wait !== undefined && !(isClosed && wait.cause.code === 'volume-in-use')) {
     const { cause, change } = wait;
     return { message: refusalText(cause), cause, cells: cells.length, counts: {}, change };
@@ -126,7 +129,7 @@ export function storageRefusal(cells: readonly AuctionCell[], { storage }: Work)
   const move = `move the volume: skep volume move ${home.volume} HOST`;
   const change = cell === undefined ? home.remedy : `${cell.undo ?? `repair ${cell.cellId}`}; or ${move}`;
 
-  // `count` tells a row that it may offer a takeover.
+  // `count` lets clients offer a takeover.
   const kept = {
     ...cause,
     wanted: [...cause.wanted],

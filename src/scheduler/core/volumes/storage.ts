@@ -1,4 +1,4 @@
-/** Adds to work what its mounts ask of a cell. Work without mounts stays as it is. */
+/** Adds storage requirements to workloads that have mounts. */
 
 import { advice } from '../../../base/core/advice.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
@@ -51,9 +51,7 @@ const distinct = (ids: readonly VolumeId[]): VolumeId[] => [
   ...new Map(ids.map(({ domain, name }) => [name, { domain, name }])).values(),
 ];
 
-/**
- * What the mounts of an instance or a task ask of a cell: the home of its volumes, its drivers and host directories.
- */
+/** Returns what an instance's or task's mounts require of a cell: the volumes' home, drivers and host directories. */
 function storageOf(state: ClusterState, work: Mounting, place: Place, wait: Storage['wait']): Storage {
   const ids = distinct(volumesOf(work, place));
   const records = ids.flatMap((id) => volumeOf(state, id) ?? []);
@@ -85,7 +83,7 @@ function storageOf(state: ClusterState, work: Mounting, place: Place, wait: Stor
   return { ...needs, read, text: JSON.stringify(needs) };
 }
 
-/** A record keeps this text, so it names the time of a copy and not its age. */
+/** This text is stored, so it gives a copy's timestamp instead of its age. */
 const remedyOf = (state: ClusterState, volume: Homed): string =>
   volume.failover
     ? `check whether it will fail over automatically: skep volume show ${volumeText(volume)}`
@@ -97,7 +95,7 @@ const remedyOf = (state: ClusterState, volume: Homed): string =>
         ),
       ).hint;
 
-/** Why the work can start nowhere now, and what would change that. Undefined: its volumes let it start. */
+/** Returns why the volumes currently block the workload and how to fix that, or undefined if they do not. */
 const waitOf = (state: ClusterState, ids: readonly VolumeId[], records: readonly Volume[]): Storage['wait'] =>
   waitForRepair(state, ids) ?? waitForHold(records) ?? waitForOneHome(state, records);
 
@@ -123,7 +121,7 @@ function waitForHold(records: readonly Volume[]): Storage['wait'] {
   return { cause, change: `${look}: skep volume show ${volumeText(locked)}` };
 }
 
-/** The wait of work whose volumes lie on different cells. */
+/** Blocks a workload whose volumes are on different cells. */
 function waitForOneHome(state: ClusterState, records: readonly Volume[]): Storage['wait'] {
   const [first, ...others] = records.filter(isHomed);
   const apart = others.find(({ home }) => home !== first?.home);
@@ -139,7 +137,7 @@ function waitForOneHome(state: ClusterState, records: readonly Volume[]): Storag
 
 type Cause = NonNullable<Storage['wait']>['cause'];
 
-/** The volumes that an instance may change. */
+/** Returns the volumes that an instance can write to. */
 export function writtenBy(state: ClusterState, instance: ActualLrp): VolumeUse[] {
   const lrp = lrpOf(state, instance);
   if (lrp === undefined || !hasMounts(lrp)) return [];
@@ -147,8 +145,8 @@ export function writtenBy(state: ClusterState, instance: ActualLrp): VolumeUse[]
 }
 
 /**
- * The volumes that no replacement may write to while nobody knows whether this instance has ended. Several instances
- * that share a volume with a driver write side by side anyway, so they do not wait for each other.
+ * Returns the volumes that a replacement must not write to until this instance is known to have stopped. Instances that
+ * share a driver volume already write concurrently, so they do not wait for each other.
  */
 export function writtenAlone(state: ClusterState, instance: ActualLrp): VolumeUse[] {
   const lrp = state.desired.get(instance.guid)?.value;
@@ -175,7 +173,7 @@ export function besideOld(state: ClusterState, work: LrpWork): LrpWork {
   return olds.reduce((next, old) => waitForOldWriter(state, next, old, isLost(state, old.cellId)), work);
 }
 
-/** The work of an instance that runs now, as it would be if its cell were lost. */
+/** Returns a running instance's workload as it would be after losing its cell. */
 export function afterLoss(state: ClusterState, work: LrpWork): LrpWork {
   const { storage } = work;
   const [cellId, ...others] = storage?.volumes.map((id) => failoverTarget(state, volumeOf(state, id))) ?? [];
@@ -200,7 +198,7 @@ export function leavesWithDrain(state: ClusterState, id: VolumeId, drained: Read
 export const afterSwitchover = (state: ClusterState, work: LrpWork, drained: ReadonlySet<CellId>): LrpWork =>
   work.storage?.volumes.some((id) => leavesWithDrain(state, id, drained)) ? afterLoss(state, work) : work;
 
-/** Lets the work wait if the old instance writes to one of its volumes. */
+/** Blocks the workload if the old instance writes to one of its volumes. */
 function waitForOldWriter(state: ClusterState, work: LrpWork, old: ActualLrp, isAway: boolean): LrpWork {
   const { storage } = work;
   if (storage === undefined || storage.wait !== undefined) return work;

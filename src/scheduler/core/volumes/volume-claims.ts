@@ -1,4 +1,4 @@
-/** What a claim means for the volumes of its work. */
+/** Volume checks and writes that accompany a claim. */
 import type { Placement } from '../../../model/auction.ts';
 import type { ClusterEvent } from '../../../model/event.ts';
 import { instanceName, type Millis } from '../../../model/ids.ts';
@@ -12,7 +12,7 @@ import { volumeOf } from '../../../store/core/volumes.ts';
 import { event } from '../brain-events.ts';
 import type { MutationContext } from '../mutations.ts';
 
-/** The claim holds only if its volumes are as the auction saw them. New ones get their home with it. */
+/** Makes the claim conditional on its volumes being unchanged since the auction, and assigns new volumes their home. */
 export function withVolumes(
   state: ClusterState,
   claim: Mutation,

@@ -1,4 +1,4 @@
-/** Whether a cell could run the instances that mount some volumes, if those came there. It asks the auction. */
+/** Uses the auction to check whether a cell could run the instances that mount some volumes, if those moved there. */
 import type { LrpWork } from '../../../model/auction.ts';
 import { isWanted } from '../../../model/desired-lrp.ts';
 import { type CellId, instanceName, type ProcessGuid } from '../../../model/ids.ts';
@@ -11,7 +11,7 @@ import { auctionCell } from '../auction/usage.ts';
 import { settledOptions, withoutPreemption } from '../plan/plan-cells.ts';
 import { lrpToPlace } from './storage.ts';
 
-/** Undefined: nothing stands in the way. */
+/** Returns undefined if there is no obstacle. */
 export function obstacleOn(
   state: ClusterState,
   volumes: readonly VolumeId[],
