@@ -1,6 +1,9 @@
 /** All rows, in the order in which they are played. */
 
 import { openApiRow } from './api/rows.ts';
+import { threeBareHosts } from './app-failover/cluster.ts';
+import { powerCutRows } from './app-failover/power-cuts.ts';
+import { rebootWithMoves } from './app-failover/reboot.ts';
 import { realApplications } from './apps/scenario.ts';
 import type { ListedRow, Playable, Testbed } from './definition.ts';
 import { newestEngineRow } from './engines/migration.ts';
@@ -163,6 +166,7 @@ export const rows: readonly ListedRow[] = [
     manualEtcdUpgrade,
     soakRow,
   ]),
+  ...on(threeBareHosts, [...powerCutRows, rebootWithMoves]),
   ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow, openApiRow]),
   ...on(testbeds.insideOneHost, [watchedImagesRow, sinksRow]),
   ...on(
