@@ -9,7 +9,7 @@ const intervalMs = 4_000;
 const headline = /h\d is down\. \S+ fails over to h\d/;
 
 const tmux = async (...words: string[]): Promise<string> =>
-  (await run('tmux', ['-u', '-L', `outage-${rigName}`, ...words], {})).stdout;
+  (await run('tmux', ['-u', '-L', `outage-${rigName}`, ...words], { deadlineMs: 30_000 })).stdout;
 
 const capturePage = (session: string): Promise<string> => tmux('capture-pane', '-p', '-t', session);
 

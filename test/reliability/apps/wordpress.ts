@@ -45,7 +45,9 @@ export const wordpress: Site = {
       .join('; ');
 
     const nonce = await send(`${origin}/wp-admin/admin-ajax.php?action=rest-nonce`, { headers: { cookie } });
-    if (!nonce.ok) throw new Error(`the login failed with status ${login.status}`);
+    // While the database is still starting, this endpoint sends an error page with status 200.
+    if (!nonce.ok || !cookie.includes('logged_in'))
+      throw new Error(`the login failed with status ${login.status}`);
     return { cookie, 'x-wp-nonce': await nonce.text() };
   },
 
