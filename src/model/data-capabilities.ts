@@ -155,7 +155,10 @@ export const dataCapabilities = {
   failoverVerdicts: {
     what: 'failover verdicts',
     format: 1,
-    fields: { application: ['hasFailover', 'spareHosts'], volume: ['failover.attemptAt'] },
+    fields: {
+      application: ['hasFailover', 'spareHosts'],
+      volume: ['failover.attemptAt', 'failover.obstacle.isPending', 'failover.obstacle.isHomeSilent'],
+    },
   },
   // Hosts and the leader report these again if an older server drops them.
   standbyChecks: {

@@ -55,7 +55,14 @@ export const failoverPairSchema = z.object({
 });
 export type FailoverPair = Readonly<z.infer<typeof failoverPairSchema>>;
 
-const obstacleSchema = z.object({ text: z.string(), hint: z.string() });
+const obstacleSchema = z.object({
+  text: z.string(),
+  hint: z.string(),
+  /** A sync or check is still running, and nothing has gone wrong so far. */
+  isPending: z.literal(true).optional(),
+  /** The home did not respond while it still counted as up. If it is down, this does not block the failover. */
+  isHomeSilent: z.literal(true).optional(),
+});
 export type FailoverObstacle = Readonly<z.infer<typeof obstacleSchema>>;
 
 export const failoverSchema = z.object({

@@ -166,7 +166,7 @@ export const rows: readonly ListedRow[] = [
     manualEtcdUpgrade,
     soakRow,
   ]),
-  ...on(threeBareHosts, [...powerCutRows, rebootWithMoves]),
+  ...on(threeBareHosts, [rebootWithMoves, ...powerCutRows]),
   ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow, openApiRow]),
   ...on(testbeds.insideOneHost, [watchedImagesRow, sinksRow]),
   ...on(

@@ -8,7 +8,7 @@ export interface Way {
   readonly command?: readonly string[] | undefined;
   /** `the writes since that backup`. Other costs are listed in api/status/fix-costs.ts. */
   readonly loses?: string | undefined;
-  /** The command only shows more. */
+  /** It changes nothing: the command only shows more, or the advice is to wait. */
   readonly onlyReads?: boolean | undefined;
 }
 

@@ -28,6 +28,9 @@ import { withCurrentPair } from './pairing.ts';
 
 const checkEveryMs = { homeDown: 1_000, unready: 3_000, ready: 10_000, manual: 30_000 };
 
+/** The hosts of a new pair get this long to find each other before silence counts as a failure. */
+const pairingMs = 20_000;
+
 type Status = Pick<Failover, 'isReady' | 'obstacle' | 'attempt' | 'staleCopy'>;
 
 export class GroupMonitor {
@@ -40,6 +43,7 @@ export class GroupMonitor {
   #mayResume = true;
   /** Kept in memory, so a new leader waits the full time again. */
   #silence: { readonly attempt: string; ms: number; probedAt: number } | undefined;
+  #pairing: { readonly key: string; readonly startedAt: number } | undefined;
 
   constructor(context: ApiContext, call: Call, probes: HomeProbes) {
     this.#probes = probes;
@@ -76,8 +80,10 @@ export class GroupMonitor {
     }
     if (await this.#mirror.detect(paired, home)) return 0;
 
-    const obstacle = recordedObstacle(state, paired, home) ?? ofHost;
-    const status: Status = obstacle === undefined ? await this.#checkReadiness(paired) : { obstacle };
+    const isPairing = this.#trackPairing(paired[0]);
+    const obstacle = recordedObstacle(state, paired, home, isPairing) ?? ofHost;
+    const status: Status =
+      obstacle === undefined ? await this.#checkReadiness(paired, isPairing) : { obstacle };
     await this.#saveStatus(paired, status);
     return status.isReady === true ? checkEveryMs.ready : checkEveryMs.unready;
   }
@@ -98,7 +104,7 @@ export class GroupMonitor {
     const obstacle =
       explainer?.obstacleOn(state, withEarlierStandbys(state, group, host), host) ?? prepared?.failure;
     if (obstacle === undefined && prepared === undefined)
-      return { text: `the standby host ${host} is still checking or pulling images`, hint };
+      return { text: `the standby host ${host} is still checking or pulling images`, hint, isPending: true };
 
     await this.#change(group, (volume) =>
       !volume.standby || volume.standby.obstacle === obstacle
@@ -127,16 +133,35 @@ export class GroupMonitor {
     );
   }
 
-  async #checkReadiness(group: Group): Promise<Status> {
+  /** Returns whether the volume's pair is new and has not been ready yet. */
+  #trackPairing(volume: Volume): boolean {
+    const now = this.#context.clock.monotonic();
+    const key = [volume.epoch, standbyHostOf(volume), volume.failover?.pair?.id].join();
+
+    if (volume.failover?.isReady) this.#pairing = { key, startedAt: -Infinity };
+    else if (this.#pairing?.key !== key) this.#pairing = { key, startedAt: now };
+    return now - this.#pairing.startedAt < pairingMs;
+  }
+
+  async #checkReadiness(group: Group, isPairing: boolean): Promise<Status> {
     const { answer, obstacle } = await this.#askStandby(group);
     const pair = group[0].failover?.pair;
     if (answer === 'ready' && pair !== undefined) {
       const blocked = await this.#probes.verify(pair);
-      return blocked === undefined ? { isReady: true } : { obstacle: blocked };
+      return blocked === undefined ? { isReady: true } : { obstacle: { ...blocked, isHomeSilent: true } };
     }
 
     const isStale = answer === 'unknown-age' || answer === 'too-old';
-    return { obstacle, staleCopy: isStale ? standbyCopyOf(group[0])?.id : undefined };
+    const isHomeSilent = answer === 'unpaired' || answer === 'unprobed';
+    const isPending = isPairing && (isHomeSilent || answer === 'unknown-age');
+    return {
+      obstacle: obstacle && {
+        ...obstacle,
+        ...(isPending && { isPending }),
+        ...(isHomeSilent && { isHomeSilent }),
+      },
+      staleCopy: isStale ? standbyCopyOf(group[0])?.id : undefined,
+    };
   }
 
   async #pursueFailover(group: Group, recorded: FailoverObstacle | undefined): Promise<void> {

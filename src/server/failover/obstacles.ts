@@ -11,6 +11,7 @@ import { alivePort, copyPort } from '../../model/reserved-ports.ts';
 import { stormsOf } from '../../model/roster.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { FailoverObstacle, FailoverPair } from '../../model/volume-failover.ts';
+import { periodicSyncOf } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { unfenceableOn } from '../mounts/fencing.ts';
@@ -31,9 +32,11 @@ export function recordedObstacle(
   state: ClusterState,
   group: Group,
   home: CellId,
+  isPairing = false,
 ): FailoverObstacle | undefined {
   const ofVolumes = group.flatMap(
-    (volume) => settingObstacle(state, volume, group[0]) ?? copyObstacle(state, volume, group[0]) ?? [],
+    (volume) =>
+      settingObstacle(state, volume, group[0]) ?? copyObstacle(state, volume, group[0], isPairing) ?? [],
   );
   return homeObstacle(state, home) ?? ofVolumes[0] ?? clusterObstacle(state, home);
 }
@@ -65,11 +68,18 @@ function settingObstacle(state: ClusterState, volume: Volume, lead: Volume): Fai
     : { text, hint: `change that service, or disable failover: skep volume failover ${name} off` };
 }
 
-function copyObstacle(state: ClusterState, volume: Volume, lead: Volume): FailoverObstacle | undefined {
+function copyObstacle(
+  state: ClusterState,
+  volume: Volume,
+  lead: Volume,
+  isPairing: boolean,
+): FailoverObstacle | undefined {
   const [copy, leadCopy] = [standbyCopyOf(volume), standbyCopyOf(lead)];
   const hint = showHint(volume);
+  const pending = isPairing && !periodicSyncOf(volume)?.failed && ({ isPending: true } as const);
 
-  if (copy?.epoch !== volume.epoch) return { text: 'the standby copy has not finished syncing', hint };
+  if (copy?.epoch !== volume.epoch)
+    return { text: 'the standby copy has not finished syncing', hint, ...pending };
   if (!hasSet(state, copy)) return { text: `the standby copy on ${copy.cellId} is unavailable`, hint };
   if (copy.damage !== undefined) return { text: `the ${damageText(copy)}`, hint };
   if (copy.at !== leadCopy?.at || copy.cellId !== leadCopy.cellId)
@@ -86,6 +96,7 @@ function copyObstacle(state: ClusterState, volume: Volume, lead: Volume): Failov
     unable && {
       text: `${unable} has not confirmed that it can fence containers`,
       hint: 'fencing requires service networking and nftables bridge support. To check both: skep doctor',
+      ...pending,
     }
   );
 }

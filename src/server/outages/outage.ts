@@ -84,7 +84,7 @@ export function withOutage(
   if (outage.needsAction || outage.steps.every((step) => step.state === 'done')) return { ...lost, outage };
 
   const ways = [
-    { text: 'wait for the failover to finish' },
+    { text: 'wait for the failover to finish', onlyReads: true },
     { text: `power on ${lost.subject}, or check its network` },
   ];
   return { ...lost, outage, ...advice(...ways) };

@@ -43,9 +43,10 @@ export function failoverProgress(
   }
 
   const { kind, failover, pairedHost: to } = protection;
+  const { obstacle } = failover;
   const blocked = (reason: string): Progress => ({ phase: 'blocked', reason });
   if (to !== undefined && !state.cells.has(to)) return blocked(`the standby host ${to} is also down`);
-  if (failover.obstacle !== undefined) return blocked(failover.obstacle.text);
+  if (obstacle && !obstacle.isPending && !obstacle.isHomeSilent) return blocked(obstacle.text);
   if (to === undefined) return blocked('no standby host is ready to take over');
 
   // A new leader or a restarted standby host waits the full delay again.
@@ -59,7 +60,7 @@ export function failoverProgress(
   if (leftMs < -overdueMs) return blocked(`${to} has not taken over after ${calmSpan(now - startedAt)}`);
 
   if (kind === 'mirror') return { phase: 'activating', to };
-  if (failover.attempt === undefined) return { phase: 'probing', to };
+  if (failover.attempt === undefined || obstacle) return { phase: 'probing', to };
   return leftMs > 0 ? { phase: 'fencing', to, leftMs } : { phase: 'activating', to };
 }
 

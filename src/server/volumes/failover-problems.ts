@@ -22,7 +22,9 @@ export function unprotectedProblems(state: ClusterState, volume: Volume): Proble
     text: isMirrored(volume) ? 'its mirror is not ready' : 'the standby host has not been checked yet',
     hint: `for details: skep volume show ${volumeText(volume)}`,
   };
-  return [{ severity: 'warning', text: `it cannot fail over automatically: ${text}`, hint }];
+  return [
+    { severity: 'warning', text: `if ${home} fails, it cannot fail over automatically: ${text}`, hint },
+  ];
 }
 
 /** A connected host stays fenced only while a restored store cannot rule out a failover. */

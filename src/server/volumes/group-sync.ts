@@ -54,6 +54,10 @@ export async function syncAsGroup(
     const intervals = joining.length > 0 ? 1 : memberIntervalsMax;
     await syncWithin(job, intervals * groupIntervalMs(volumes), 'raise the data loss limit', sync);
   } catch (error) {
+    // A host failure says nothing about whether the volumes can sync together, and must not split their failover.
+    const { cells } = job.context.replica.state;
+    if (![volumes[0].home, to].every((host) => host && cells.has(host))) throw error;
+
     const what = `${someOf(volumes.map(volumeText).sort(), 3)} could not sync together`;
     if (joining.length > 0) await separate(job, joining, { what, error, wasMember: false });
     if (failed !== undefined || error instanceof MustSplit)

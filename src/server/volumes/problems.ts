@@ -308,7 +308,7 @@ const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>
   'volume.mirror': (volume) => `mirror of ${volume} needs attention`,
   'volume.failed-over': (volume) => `${volume} failed over`,
   'volume.retained': (volume) => `${volume} or its standby copy lost data`,
-  'volume.unprotected': (volume) => `${volume} cannot fail over`,
+  'volume.unprotected': (volume) => `${volume} is unprotected`,
   'volume.separated': (volume) => `${volume} left its recovery group`,
   'volume.standby': (volume) => `standby copy of ${volume} needs attention`,
 };

@@ -295,7 +295,6 @@ function switchToCopy(volume: Volume, copy: DataSet, lostAt: number, now: number
     sets: next.sets.map((set) => (set.id === volume.data ? { ...set, isAwaited: true } : set)),
     hold: undefined,
     spares: undefined,
-    standby: volume.standby && { ...volume.standby, failed: undefined },
   };
 }
 

@@ -115,8 +115,8 @@ export function whySeparate(state: ClusterState, volume: Volume): FailoverObstac
     };
 
   const separation = own.map((volume) => periodicSyncOf(volume)?.separation).find(Boolean);
-  const { text, hint } = separation ?? volume.failover?.obstacle ?? {};
-  if (text !== undefined) return { text, hint: hint ?? showHint(volume) };
+  if (separation !== undefined) return { text: separation.text, hint: separation.hint ?? showHint(volume) };
+  if (volume.failover?.obstacle !== undefined) return volume.failover.obstacle;
 
   if (host !== undefined && mainHost !== undefined && host !== mainHost)
     return {
@@ -126,6 +126,7 @@ export function whySeparate(state: ClusterState, volume: Volume): FailoverObstac
   return {
     text: `it has not synced together with ${volumeText(main[0])} yet`,
     hint: 'wait for the next sync',
+    isPending: true,
   };
 }
 

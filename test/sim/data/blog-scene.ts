@@ -54,10 +54,10 @@ export async function blogScene() {
     hostOf: (service: string) =>
       shop.host(shop.state.actual.get(`blog_${service}` as ProcessGuid)?.get(0)?.ordinary?.value.cellId),
     /** Leaves time for the first sync and checks. */
-    async deploy(spec: ApplicationInput) {
+    async deploy(spec: ApplicationInput, waitMs = 60_000) {
       const { basis, failover } = await plan(spec);
       await shop.ask('applyApplication', { params, body: { spec, basis } });
-      await shop.stage.advance(60_000);
+      await shop.stage.advance(waitMs);
       return { planned: failover, current: (await view()).failover };
     },
     incidents() {

@@ -1,7 +1,9 @@
 /** What the status, `skep why` and alerts say while a host is down. */
 
 import { expect, test } from 'vitest';
+import { fixCost } from '../../../src/api/status/fix-costs.ts';
 import { problemGroups } from '../../../src/api/status/problem-groups.ts';
+import type { CellId } from '../../../src/model/ids.ts';
 import { blogScene, blogSpec, withVolume } from './blog-scene.ts';
 
 async function protectedBlog() {
@@ -35,6 +37,8 @@ test('every screen leads with the failover, and advises nothing destructive', as
     incident()?.title,
   ];
   expect(leads).toEqual(leads.map(() => sentence));
+  expect((await status()).failover).toBeUndefined();
+  expect(group?.ways[0] && fixCost(group.ways[0])).toBe('none');
   expect(group?.cause.outage?.steps.map(({ state }) => state)).toEqual([
     'done',
     'running',
@@ -48,6 +52,18 @@ test('every screen leads with the failover, and advises nothing destructive', as
   await stage.advance(50_000);
   expect(await headline()).toBe(`${home.name} is down. blog failed over to ${standby.name}`);
   expect((await view()).outage).toBeUndefined();
+});
+
+test('a check that the failing host did not respond to is not reported as blocking the failover', async () => {
+  const { shop, stage, home, standby, headline } = await protectedBlog();
+  const failover = () => shop.volume('blog/db')?.failover;
+  const { network } = stage.cluster;
+  network.cut(network.path(home.name, standby.name));
+  await stage.until(() => failover()?.obstacle !== undefined, 60_000);
+
+  home.lose();
+  await stage.until(() => shop.state.roster?.value.cells[home.name as CellId]?.lostAt !== undefined, 60_000);
+  expect(await headline()).toContain('once the failure is confirmed');
 });
 
 test('a failover that becomes blocked says why, and is alerted again', async () => {

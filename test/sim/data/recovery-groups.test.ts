@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { standbyHostOf } from '../../../src/model/volume.ts';
 import { newMirror } from '../../../src/model/volume-mirror.ts';
+import { periodicSyncOf } from '../../../src/model/volume-protection.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
 import { incidentsOf } from '../../../src/server/incidents/incidents.ts';
 import { findProblems } from '../../../src/server/status/problems.ts';
@@ -74,6 +75,30 @@ test("two services' volumes come back from one instant within the smallest limit
   expect(Number(filesOf(shop, side).get('last'))).toBeGreaterThan(cutAt - 60_000);
   expect(alertsOf(shop, 'volume.failed-over').join()).not.toContain('may not match');
   await untilGrouped(shop);
+});
+
+test('a power cut during a repeated sync does not split the group', async () => {
+  const shop = await openGroupedShop();
+  const [home, copier] = [homeOf(shop), copierOf(shop)];
+  copier.list = () => Promise.reject(new Error('I/O error'));
+  await shop.stage.until(() => periodicSyncOf(recordOf(shop, data))?.failed !== undefined, 60_000);
+
+  copier.list = () => new Promise(() => home.lose());
+  await shop.stage.until(() => recordOf(shop, data).failover?.attempt !== undefined, 120_000);
+  await shop.stage.advance(45_000);
+  expect(groupOf(shop)).toEqual(['data', 'side']);
+});
+
+test('volumes that could not sync together on a failed host try again right after the failover', async () => {
+  const shop = await openGroupedShop();
+  const separation = () => periodicSyncOf(recordOf(shop, data))?.separation;
+  for (const text of [data, side])
+    await shop.ask('setFailover', { params: volumeIdOf(text), body: { maxLossMs: 300_000 } });
+  copierOf(shop).list = () => Promise.reject(new Error('I/O error'));
+  await shop.stage.until(() => separation() !== undefined, 180_000);
+
+  await cutPower(shop);
+  expect(separation()).toBeUndefined();
 });
 
 test('a member that cannot sync leaves with an alert, and rejoins once it can', async () => {

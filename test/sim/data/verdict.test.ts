@@ -27,6 +27,28 @@ test('an application is protected once its volumes and images are on a second ho
   expect(await lose(home, failover?.pair?.standby.cellId)).toMatchObject([{ state: 'unprotected' }]);
 });
 
+test('a healthy deployment is pending until its first common sync, and unprotected once a pair loses contact', async () => {
+  const { deploy, view, stage, shop, hostOf } = await blogScene();
+  async function watchStates() {
+    const states: unknown[] = [];
+    for (let step = 0; step < 90; step++) {
+      await stage.advance(500);
+      const { state, notes } = (await view()).failover ?? {};
+      if (state === 'protected') expect(notes).toEqual([]);
+      if (state !== states.at(-1)) states.push(state);
+    }
+    return states;
+  }
+
+  await deploy(blogSpec({ db, web: withVolume('files') }), 0);
+  expect(await watchStates()).toEqual(['pending', 'protected']);
+
+  const { network } = stage.cluster;
+  const standby = shop.host(shop.volume('blog/db')?.failover?.pair?.standby.cellId);
+  network.cut(network.path(hostOf('db').name, standby.name));
+  expect(await watchStates()).toEqual(['protected', 'unprotected']);
+});
+
 test.for([
   ['a constraint', { placement: { constraints: ['node.id == c2'] } }, 'no other host can run blog_web'],
   [

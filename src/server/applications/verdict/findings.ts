@@ -13,6 +13,7 @@ import { isAutomatic, protectionOf } from '../../../model/volume-protection.ts';
 import { volumesOf, volumeText } from '../../../model/volume-use.ts';
 import { edgeHosts } from '../../../store/core/edge-hosts.ts';
 import { failoverTarget } from '../../../store/core/failover.ts';
+import { whySeparate } from '../../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumeOf } from '../../../store/core/volumes.ts';
 import type { ApiContext } from '../../context.ts';
@@ -87,16 +88,20 @@ function volumeFindings(
 
   const showHint = `for details: skep volume show ${name}`;
   const target = isPlanned ? undefined : failoverTarget(state, volume);
-  if (target !== undefined)
-    return lost.has(target)
-      ? [{ text: `volume ${name} would also lose its standby host ${target}`, hint: showHint }]
-      : [];
+  if (target !== undefined) {
+    if (lost.has(target))
+      return [{ text: `volume ${name} would also lose its standby host ${target}`, hint: showHint }];
+
+    // Until their first common sync, the volumes would recover to different instants.
+    const reason = whySeparate(state, volume);
+    return reason?.isPending ? [{ ...reason, state: 'pending' }] : [];
+  }
 
   if (volume.home !== undefined && !state.cells.has(volume.home))
     return [{ text: `volume ${name} is on ${volume.home}, which is down`, hint: showHint, isReported: true }];
 
   const { obstacle } = protection.failover;
-  if (isPlanned || obstacle === undefined || isFirstSync(state, volume))
+  if (isPlanned || obstacle === undefined || obstacle.isPending || isFirstSync(state, volume))
     return [{ text: `volume ${name} has not been synced and checked yet`, hint: showHint, state: 'pending' }];
   return [
     { text: `volume ${name} cannot fail over: ${obstacle.text}`, hint: obstacle.hint, isReported: true },

@@ -9,6 +9,7 @@ import { someLines, someOf } from '../../../base/core/text.ts';
 import type { Application } from '../../../model/application-record.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import type { ApiContext } from '../../context.ts';
+import { outageHeadline } from '../../outages/outage.ts';
 import { currentParts, usesFailover } from './parts.ts';
 import { type Judgement, judge } from './verdict.ts';
 
@@ -43,8 +44,12 @@ const applicationsWithFailover = (state: ClusterState): Application[] =>
     .flatMap(({ value }) => (usesFailover(state, value) ? value : []))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 
-export function verdictSummaries(context: Context): Pick<Status, 'failover'> {
+/** Omits applications that are failing over, because "would not survive" would seem to contradict the headline. */
+export function verdictSummaries(
+  context: Context & Pick<ApiContext, 'monitor' | 'clock'>,
+): Pick<Status, 'failover'> {
   const summaries = applicationsWithFailover(context.replica.state)
+    .filter(({ name }) => outageHeadline(context, context.replica.state, name) === undefined)
     .flatMap(({ name }) => currentVerdict(context, name) ?? [])
     .sort((a, b) => Number(a.state === 'protected') - Number(b.state === 'protected'))
     .map(briefText);
