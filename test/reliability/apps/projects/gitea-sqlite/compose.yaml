@@ -9,6 +9,7 @@ services:
       - GITEA__security__INSTALL_LOCK=true
     volumes:
       - ./gitea:/data
+      - /etc/timezone:/etc/timezone:ro
       - /etc/localtime:/etc/localtime:ro
     ports:
       - '3001:3000'
