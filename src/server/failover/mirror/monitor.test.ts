@@ -380,6 +380,20 @@ describe('after a change outside Skep', () => {
   });
 });
 
+test('a database that is still initializing is pending, but only for a minute', async () => {
+  const world = await MirrorWorld.begin();
+  world.primary.state = 'unprepared';
+  await world.app.up(databaseSpec('15m'));
+  world.primary = { state: 'unresponsive', reason: 'there is no server socket' };
+  const obstacle = () => world.volume.failover?.obstacle;
+
+  await world.app.pass(20_000);
+  expect(obstacle()).toMatchObject({ text: expect.stringContaining('no server socket'), isPending: true });
+
+  await world.app.pass(60_000);
+  expect(obstacle()).not.toHaveProperty('isPending');
+});
+
 test('marks are stored at intervals, and as soon as the primary stops', async () => {
   const { world, app } = await MirrorWorld.paired();
   const stored = [];

@@ -52,6 +52,8 @@ const checkEveryMs = { primaryDown: 500, unready: 1_000, ready: 5_000 };
 const patience = { firstMs: 30_000, maxMs: 30 * 60_000 };
 /** A paired database counts as protected while it restarts, but not once its settings have been unknown for this long. */
 const unresponsiveMaxMs = 20_000;
+/** How long a database may take to initialize and start before its first mirror is overdue. */
+const firstStartMaxMs = 60_000;
 const setupActor = 'mirror setup';
 
 type Mirrored = Volume & { readonly mirror: Mirror; readonly home: CellId };
@@ -142,7 +144,11 @@ export class MirrorMonitor {
       unresponsiveMaxMs;
     const obstacle =
       mirrorObstacle(state, next, reports, isSilent) ?? ofHost ?? clusterObstacle(state, volume.home);
-    await this.#saveStatus(next, obstacle ? { obstacle } : { isReady: true });
+    const isPending = this.#trackFirstStart(next, reports.primary);
+    await this.#saveStatus(
+      next,
+      obstacle ? { obstacle: { ...obstacle, ...(isPending && { isPending }) } } : { isReady: true },
+    );
     await this.fallback.fallBackIfDisqualified(next, reports.primary);
 
     const isQuiet = isUndisturbed(state, next);
@@ -154,6 +160,15 @@ export class MirrorMonitor {
     if (isQuiet && needsRestart) await this.#restartOnce(next);
     await moveOffDrainedHost(this.#context, this.#call, next);
     return obstacle || next.mirror.followers.length > 1 ? checkEveryMs.unready : checkEveryMs.ready;
+  }
+
+  /** Returns whether a database that has no mirror yet is probably still starting. */
+  #trackFirstStart(volume: Volume, primary: PrimaryStatus): boolean {
+    const isStarting =
+      primary.state !== 'running' &&
+      volume.mirror?.followers.length === 0 &&
+      !whyUnsupported(this.#context.replica.state, volume, primary);
+    return this.#conditions.track('starting', isStarting && volume.epoch) < firstStartMaxMs && isStarting;
   }
 
   async #collectReports(volume: Mirrored): Promise<MirrorReports> {
