@@ -18,6 +18,7 @@ import {
   type Roles,
   rebootLines,
   rebootOrder,
+  withRepeatedMoves,
   withVolumesMoved,
 } from './core/reboot-plan.ts';
 import { awaitReturn, moveVolumesOff, orderReboot } from './reboot-one.ts';
@@ -87,7 +88,7 @@ async function reboot(cli: Cli, names: readonly string[], flags: Flags): Promise
     flags,
   );
   const say = flags.plan === true && !isData(cli) ? cli.print : cli.warn;
-  for (const line of rebootLines(plans, roles.own)) say(line);
+  for (const line of rebootLines(moveVolumes ? withRepeatedMoves(plans) : plans, roles.own)) say(line);
   if (!moveVolumes && plans.some((plan) => possibleMoves(plan).length > 0))
     say('To move the volumes first, so that their services do not wait for the reboot, add --move-volumes.');
   if (flags.plan === true && isData(cli)) await printData(cli, plans);

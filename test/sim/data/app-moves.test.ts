@@ -89,6 +89,7 @@ describe('skep host reboot', () => {
     const { out, err } = await runSkep(shop, 'host reboot --all --move-volumes --yes');
     expect(out, err).toBe('Rebooted and healthy: c1, c2, c3.\n');
     expect(err).not.toContain('will be down');
+    expect(err).toMatch(/1\. c1.*will move to c2 first.*2\. c2.*will move again.*3\. c3/s);
     expect([[...statesDuringBoots], homes()]).toEqual([['shop_app,shop_db'], ['c1', 'c1']]);
   });
 

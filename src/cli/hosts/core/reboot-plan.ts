@@ -52,6 +52,20 @@ export function withVolumesMoved(plan: RebootPlan): RebootPlan {
   };
 }
 
+/** Each host is planned from the current state, which lacks the volumes that earlier steps will move to it. */
+export function withRepeatedMoves(plans: readonly RebootPlan[]): RebootPlan[] {
+  return plans.map((plan, index) => {
+    const arrivals = plans
+      .slice(0, index)
+      .flatMap(possibleMoves)
+      .filter(({ to }) => to === plan.host);
+    const notes = arrivals.map(
+      ({ volumes }) => `${volumes.join(', ')} will move again, with another brief downtime`,
+    );
+    return { ...plan, notes: [...plan.notes, ...notes] };
+  });
+}
+
 export function rebootLines(plans: readonly RebootPlan[], own: string | undefined): string[] {
   return plans.flatMap(
     ({ host, uptimeMs, neededFor, refusal, risks, moves, tasks, pauses, notes }, place) => [
