@@ -46,6 +46,10 @@ const readyText = ({ ready, wanted, completed }: ApplicationRow | ApplicationSer
 const rateText = (rate: number | undefined): string =>
   rate === undefined ? '' : String(Number(rate.toFixed(rate < 10 ? 1 : 0)));
 
+/** During an outage, the WHY column describes the failover, and "unprotected" would seem to contradict it. */
+const failoverText = ({ failover, outage }: ApplicationRow): string =>
+  outage ? '' : (failover?.state ?? '');
+
 const rowColumns = (now: number, hasCommits: boolean, hasFailover: boolean): Column<ApplicationRow>[] => [
   { title: 'NAME', cell: ({ name }) => name },
   {
@@ -71,9 +75,7 @@ const rowColumns = (now: number, hasCommits: boolean, hasFailover: boolean): Col
   },
   { title: 'BY', wideOnly: true, cell: ({ by }) => by },
   { title: 'CHANGED', align: 'right', cell: ({ at }) => formatAge(at, now) },
-  ...(hasFailover
-    ? [{ title: 'FAILOVER', cell: ({ failover }: ApplicationRow) => failover?.state ?? '' }]
-    : []),
+  ...(hasFailover ? [{ title: 'FAILOVER', cell: failoverText }] : []),
   { title: 'WHY', cell: ({ why }) => why },
 ];
 

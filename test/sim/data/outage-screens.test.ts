@@ -5,6 +5,7 @@ import { fixCost } from '../../../src/api/status/fix-costs.ts';
 import { problemGroups } from '../../../src/api/status/problem-groups.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import { blogScene, blogSpec, withVolume } from './blog-scene.ts';
+import { runSkep } from './shop-cli.ts';
 
 async function protectedBlog() {
   const blog = await blogScene();
@@ -38,6 +39,7 @@ test('every screen leads with the failover, and advises nothing destructive', as
   ];
   expect(leads).toEqual(leads.map(() => sentence));
   expect((await status()).failover).toBeUndefined();
+  expect((await runSkep(shop, 'apps')).out).toMatch(/ - +c\d is down/);
   expect(group?.ways[0] && fixCost(group.ways[0])).toBe('none');
   expect(group?.cause.outage?.steps.map(({ state }) => state)).toEqual([
     'done',
