@@ -2,7 +2,7 @@
 import type { TerminalSize } from './runtime.ts';
 
 export interface Emulator {
-  /** Shows output of the program. Resolves when it is on the screen. */
+  /** Renders program output. Resolves once it is on the screen. */
   write(data: Uint8Array): Promise<void>;
   resize(size: TerminalSize): void;
   /**
@@ -20,7 +20,7 @@ export interface EmulatorOptions {
   readonly size: TerminalSize;
   /** How many lines are kept above the screen. */
   readonly scrollbackLines: number;
-  /** Called when a terminal would answer a question of the program, such as where the cursor is. */
+  /** Called with the terminal's response to a query from the program, such as for the cursor position. */
   onAnswer(answer: string): void;
 }
 

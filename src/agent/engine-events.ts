@@ -1,6 +1,6 @@
 /**
- * Follows the events of the container engine, so that a crash is noticed at once. After each new connection all
- * containers are listed, because earlier events are not repeated.
+ * Follows container engine events to detect crashes immediately. Missed events are not replayed, so all containers are
+ * listed after each reconnect.
  */
 
 import { pause } from '../base/clock.ts';
@@ -10,9 +10,9 @@ import type { CellContext } from './cell-context.ts';
 import type { RuntimeEvent } from './runtime.ts';
 
 const retry = { firstMs: 100, maxMs: 5_000 } as const;
-/** How often to check whether the engine and the cluster are known. */
+/** How often to check whether the engine is up and the cluster ID is known. */
 const idleMs = 100;
-/** After this time the stream surely listens, so a list that is made then misses nothing. */
+/** By this time the stream is established, so a listing made then misses nothing. */
 const settledMs = 1_000;
 
 /** Resolves when the signal has aborted. */
@@ -31,7 +31,7 @@ export async function followEvents(cell: CellContext, onEvent: (event: RuntimeEv
   }
 }
 
-/** Follows one stream until it ends. True when it lasted for a while. */
+/** Follows one stream until it ends. Returns true if it lasted at least `settledMs`. */
 async function followOnce(
   cell: CellContext,
   clusterId: string,

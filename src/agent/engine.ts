@@ -1,22 +1,22 @@
 /**
- * Watches whether the container engine answers. While it does not, nobody knows anything about the containers. So the
- * cell changes nothing and reports no crash, and its presence says why.
+ * Monitors whether the container engine responds. While it does not, container states are unknown, so the cell changes
+ * nothing, reports no crashes, and gives the reason in its presence.
  */
 import { type Clock, pause, toNextBeat, withDeadline } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
 import type { Runtime, RuntimeInfo } from './runtime.ts';
 
-/** The stream of events shows at once when the engine ends. The probe finds an engine that hangs. */
+/** The event stream detects an engine exit immediately. The probe detects a hang. */
 const probeMs = 20_000;
 const probeAwayMs = 5_000;
-/** This is long, because a host that starts many containers is slow. That is not a failure. */
+/** Generous, because a healthy host is slow while it starts many containers. */
 const probeDeadlineMs = 10_000;
 
 export interface EngineStatus {
   readonly ok: boolean;
   readonly name: string;
-  /** The directory with its containers. Undefined until it has answered once. */
+  /** The engine's container directory. Undefined until its first response. */
   readonly containersPath?: string;
   readonly reason?: string;
   readonly volumeDrivers?: readonly string[];
@@ -29,21 +29,21 @@ export interface EngineStatus {
 
 export interface Engine {
   readonly status: EngineStatus;
-  /** False until the first question has been answered or has failed. */
+  /** False until the first probe has succeeded or failed. */
   readonly isKnown: boolean;
-  /** Since when it has answered without a break, in ms since 1970. */
+  /** When the engine last became available, in ms since 1970. */
   readonly answersSince: number;
   /** How long this agent has seen it fail without a break. 0 while it responds. */
   readonly downForMs: number;
-  /** Asks now, and resolves with whether the engine answers. Several callers at the same time share one question. */
+  /** Probes the engine now and returns whether it responded. Concurrent callers share one probe. */
   check(): Promise<boolean>;
-  /** True when the error came because the engine is away. Then it says nothing about the container. */
+  /** Whether the error was caused by an engine outage rather than by the container. */
   isAwayAfter(error: unknown): Promise<boolean>;
   /** Resolves when the signal has aborted. */
   readonly done: Promise<void>;
 }
 
-/** The engine did not answer. It may have done what it was asked, so only a new look can tell. */
+/** Whether the engine failed to respond. The operation may still have happened, so check the state again. */
 export function isNoAnswer(error: unknown): boolean {
   return error instanceof SkepError && (error.code === 'Unavailable' || error.code === 'Timeout');
 }
@@ -53,7 +53,7 @@ export interface EngineOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly signal: AbortSignal;
-  /** Called when the engine stopped answering, or answers again. */
+  /** Called when the engine's status changes, such as when it stops responding or recovers. */
   onChange(status: EngineStatus): void;
 }
 

@@ -1,9 +1,9 @@
-/** The interface to what the container engine of this host holds for others, such as Swarm and Compose. */
+/** The interface to engine resources that belong to other tools, such as Swarm and Compose. */
 import type { ForeignContainer } from '../api/applications/foreign-shapes.ts';
 
 export interface ForeignVolume {
   readonly name: string;
-  /** Its directory on this host. Undefined: a driver or options say where its files are. */
+  /** The volume's directory on this host. Undefined if a driver or options determine its location. */
   readonly path: string | undefined;
 }
 
@@ -26,10 +26,10 @@ export interface Foreign {
   containers(project: string | undefined, signal: AbortSignal): Promise<EngineContainer[]>;
   node(signal: AbortSignal): Promise<{ readonly hostname: string; readonly nodeId?: string | undefined }>;
   volumes(signal: AbortSignal): Promise<ForeignVolume[]>;
-  /** The containers that mount the volume, have not ended, and do not belong to Skep. */
+  /** Returns the non-Skep containers that mount the volume and have not exited. */
   users(volume: string, signal: AbortSignal): Promise<ForeignContainer[]>;
   /** Removes the container that keeps the engine from pruning an adopted volume. */
   release(volume: string, signal: AbortSignal): Promise<void>;
-  /** The value of a secret that Swarm has given to a running container. It reads no other file. */
+  /** Reads a Swarm secret from a running container. Cannot read any other file. */
   secret(container: string, secret: string, signal: AbortSignal): Promise<Uint8Array>;
 }

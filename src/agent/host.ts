@@ -14,13 +14,13 @@ type Running = readonly { readonly id: string; readonly pid: number }[];
 
 export interface Meter {
   /**
-   * What cannot be read is 0, and `problem` names it.
-   * @param containersPath the directory whose disk is measured. Undefined: the usual directory of Docker
+   * Unreadable values are 0 and listed in `problem`.
+   * @param containersPath the directory whose disk is measured. Defaults to Docker's standard directory
    */
   host(containersPath?: string): Promise<HostReading>;
-  /** By container id. Containers that have just ended are missing. */
+  /** Keyed by container ID. Omits containers that have just exited. */
   containers(running: Running): Promise<ReadonlyMap<string, ContainerReading>>;
-  /** The same, but only CPU, memory and network. It is cheap enough to run all the time. */
+  /** Like `containers`, but only CPU, memory and network. Cheap enough to run continuously. */
   usage(running: Running): Promise<ReadonlyMap<string, UsageReading>>;
 }
 
@@ -44,14 +44,14 @@ export interface EngineUsage {
   consumers(deadlineMs: number): Promise<LocatedConsumer[]>;
 }
 
-// Looks into a container without the engine. It is used when an instance never became healthy, to say what runs there.
+// Inspects a container without the engine, to report what is running in an instance that never became healthy.
 
 export interface Witness {
-  /** Never throws. Undefined when the process cannot be seen from here. */
+  /** Never throws. Returns undefined if the process is not visible from this host. */
   see(container: { readonly id: string; readonly pid: number }): ProcessLookup;
 }
 
-// Replaces the program of this agent, through the install.sh of the installed release.
+// Upgrades this agent using the installed release's install.sh.
 
 export type InstallerAction = Exclude<UpgradeAction, 'last'>;
 
@@ -65,31 +65,30 @@ export interface Installer {
     announced: { readonly bytes: number; readonly sha256: string },
   ): Promise<void>;
   /**
-   * Runs install.sh separately from the agent. If it restarts the agent, this never resolves, and the next agent has
-   * the report. Throws `ResourceConflict` while another one runs.
+   * Runs install.sh detached from the agent. If it restarts the agent, this never resolves, and the next agent has the
+   * report. Throws `ResourceConflict` if another run is in progress.
    */
   run(action: InstallerAction, signal: AbortSignal): Promise<UpgradeReport>;
   /** How the last run ended. Throws `ResourceNotFound` when there was none. */
   last(signal: AbortSignal): Promise<UpgradeReport>;
 }
 
-// Opens a login shell on the host. It exists only when the settings of the cell say `hostShell: true`. Without it,
-// nobody can open one.
+// Options for a login shell on the host. Host shells are available only if the cell's settings have `hostShell: true`.
 
 export interface HostShellOptions {
-  /** The name of the console. The shell gets it as `SKEP_CONSOLE`, and its systemd unit has it in its name. */
+  /** The console's name, passed as `SKEP_CONSOLE` and used in the name of the shell's systemd unit. */
   readonly session: string;
-  /** The size of the terminal from the first moment on. */
+  /** The initial terminal size. */
   readonly size: TerminalSize;
   /** Kills the shell and all processes of its terminal. */
   readonly signal: AbortSignal;
 }
 
-/** Opens a shell as the user of the agent, with a fresh environment. Throws `Unavailable` when there is no terminal. */
+/** Opens a shell as the agent's user, with a clean environment. Throws `Unavailable` if no terminal is available. */
 export type OpenHostShell = (options: HostShellOptions) => Promise<ProcessStream>;
 
 export interface HostFacts {
-  /** All of the memory, in MiB. */
+  /** Total memory, in MiB. */
   readonly memoryMb: number;
   /** Size of the disk with the containers, in MiB. */
   readonly diskMb: number;
@@ -101,26 +100,26 @@ export interface HostFacts {
 
 export interface Host {
   /**
-   * Throws `Unavailable` with the reason when the host cannot be read.
-   * @param options.containersPath the directory of the containers, which need not exist. Undefined: the usual directory of
-   * Docker
+   * Throws `Unavailable` with the reason if the facts cannot be read.
+   * @param options.containersPath the container directory, which need not exist. Defaults to Docker's standard
+   * directory
    */
   facts(options: {
     readonly containersPath?: string | undefined;
     readonly signal: AbortSignal;
   }): Promise<HostFacts>;
-  /** Its GPUs and named devices as they are now. Never throws. Absent: it has none. */
+  /** Returns the host's current GPUs and named devices. Never throws. Omitted if the host has none. */
   readonly devices?: (() => Promise<HostDevices>) | undefined;
 }
 
-/** What the host lacks now. */
+/** Reports the host's current problems. */
 export interface HostProblemSource {
   /** Stays the same array until something changes. */
   readonly troubles: readonly HostProblem[];
-  /** The disk of the containers is so full that old images should go. */
+  /** Whether the container disk is full enough that old images should be removed. */
   readonly isFilling?: boolean;
   /** Calls the listener after each change. */
   onChange(listener: () => void): void;
-  /** Sets the directory of the containers. Before that, the usual directory of Docker counts. */
+  /** Sets the container directory. Until then, Docker's standard directory is used. */
   containersAreIn(path: string): void;
 }

@@ -1,4 +1,4 @@
-/** Where a container may connect to, and how it finds names. */
+/** Derives a container's network permissions and DNS settings. */
 
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { innerGroup, networkZone } from '../model/service.ts';
@@ -16,7 +16,7 @@ export function rightsOf(work: DesiredLrp | Task): Rights {
   const { networks, dns, dnsSearch, dnsOptions } = work;
   if (isLrp(work) && work.rehearsal !== undefined) {
     if (work.rehearsal.of !== work.guid) return { ...sealed, resolver: { dnsOptions } };
-    // In the drill of a cluster, the other applications are copies too.
+    // In a cluster-wide drill, the other applications are copies too, so they may be reached.
     const mayReach = [...(work.service?.mayReach ?? []), ...zonesOf(work)];
     return { ...sealed, mayReach, resolver: { networks, dnsOptions } };
   }
@@ -34,11 +34,14 @@ export function rightsOf(work: DesiredLrp | Task): Rights {
 const zonesOf = ({ networks = [] }: DesiredLrp | Task): string[] =>
   networks.map(({ name }) => networkZone(name));
 
-/** No rule stands between neighbours on a bridge. So only containers with the very same networks share one. */
+/** Traffic within a bridge is not filtered, so only containers with identical networks share one. */
 export const compartmentOf = (work: DesiredLrp | Task): string =>
   [work.domain, (work.innerNetworks ?? []).toSorted().join('+'), zonesOf(work).sort().join('+')].join('/');
 
-/** A container that no server assigns keeps its last rights. If a new agent does not know its limits, it reaches nothing outside. */
+/**
+ * An unassigned container keeps its last permissions. If a restarted agent does not know its restrictions, all egress
+ * is blocked.
+ */
 export function rightsLeft({ identity }: Container, last: Rights | undefined): Rights {
   if (identity.isCopy === true) return sealed;
   if (last !== undefined) return { egress: last.egress, mayReach: last.mayReach, resolver: last.resolver };

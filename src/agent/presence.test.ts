@@ -1,4 +1,4 @@
-/** How long a cell stays present: as usual, and while its agent is about to be restarted. */
+/** Tests the presence lease, in normal operation and before an agent restart. */
 import { expect, it } from 'vitest';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { seededRng } from '../base/core/rng.ts';
@@ -19,7 +19,10 @@ const presence: CellPresence = cellPresenceSchema.parse({
   registeredAt: 0,
 });
 
-/** Servers that grant a lease at each `register` without one, or none at all; what they were asked. */
+/**
+ * Fake servers that record requests and grant a lease to each `register` that lacks one. If `isAnswered` is false, all
+ * requests fail.
+ */
 function world(isAnswered = true) {
   const clock = virtualClock();
   const stop = new AbortController();
@@ -36,7 +39,7 @@ function world(isAnswered = true) {
   return { clock, asked, kept, stop };
 }
 
-it('asks for a longer lease before a restart, keeps that, and goes back when none came', async () => {
+it('takes a longer lease before a restart, and reverts if the restart is cancelled', async () => {
   const { clock, asked, kept, stop } = world();
   await clock.advance(3_000);
   expect(asked).toEqual(['register', 'heartbeat lease-1']);
@@ -50,7 +53,7 @@ it('asks for a longer lease before a restart, keeps that, and goes back when non
   stop.abort();
 });
 
-it('is as usual again when the restart has not come in that time', async () => {
+it('reverts to the normal lease if the restart does not happen in time', async () => {
   const { clock, asked, kept, stop } = world();
   const staying = kept.stayFor(10_000);
   await clock.advance(20_000);
@@ -63,7 +66,7 @@ it('is as usual again when the restart has not come in that time', async () => {
   stop.abort();
 });
 
-it('holds up no restart when no server answers', async () => {
+it('does not block a restart when no server responds', async () => {
   const { clock, kept, stop } = world(false);
   let isOver = false;
   const staying = kept.stayFor(90_000).then(() => {

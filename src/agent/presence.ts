@@ -1,7 +1,7 @@
 /**
- * Keeps this cell present. It registers the cell at the servers and sends a heartbeat every two seconds. It registers
- * again when the lease has ended or the data have changed. Each server has one second to answer a heartbeat, so a dead
- * server does not use up the lease.
+ * Maintains this cell's presence: registers with the servers, sends a heartbeat every two seconds, and registers again
+ * when the lease expires or the data changes. Each server gets one second per heartbeat, so a dead server cannot
+ * exhaust the lease.
  */
 
 import { type Clock, pause, toNextBeat, type WakeableSleep, wakeableSleep } from '../base/clock.ts';
@@ -18,7 +18,9 @@ const heartbeatDeadlineMs = 1_000;
 const stayDeadlineMs = 5_000;
 const stayPollMs = 50;
 const retry = { firstMs: 100, maxMs: 1_000 } as const;
-/** When a host starts, its own server needs some seconds. So many failures, about five seconds, are not logged. */
+/**
+ * A host's own server takes a few seconds to start, so the first failures (about five seconds' worth) are not logged.
+ */
 const patience = 8;
 
 export interface PresenceOptions {
@@ -27,25 +29,25 @@ export interface PresenceOptions {
   readonly rng: Rng;
   readonly log: Log;
   readonly signal: AbortSignal;
-  /** The current data of this cell. Undefined until they are known. */
+  /** Returns the cell's current presence, or undefined until it is known. */
   current(): CellPresence | undefined;
 }
 
 export interface Presence {
-  /** Looks at once, because the data may have changed or a server can be reached again. */
+  /** Triggers an immediate update. Call when the data may have changed or a server becomes reachable. */
   wake(): void;
   /**
-   * Call this before the agent restarts: the cell stays present for `ttlMs` without it. Resolves when the servers have
-   * confirmed it, or after some seconds, because silent servers must not delay the restart.
+   * Call before an agent restart to keep the cell present for `ttlMs` without heartbeats. Resolves when the servers
+   * confirm, or after a few seconds, so unresponsive servers cannot block the restart.
    */
   stayFor(ttlMs: number): Promise<void>;
-  /** The restart does not happen, so the lease has its usual length again. */
+  /** Restores the normal lease after a cancelled restart. */
   stayNoLonger(): void;
   readonly registered: boolean;
   readonly done: Promise<void>;
 }
 
-/** The part of a presence that the settings decide. */
+/** Returns the presence fields that come from the settings. */
 export function presenceBySettings(config: CellConfig) {
   const { cellId, zone, address, version, labels = {}, overheadMemoryMb = 0 } = config;
   const { allowPrivileged, allowCapabilities = [], allowSysctls = [], allowUlimits = [] } = config;
@@ -83,9 +85,9 @@ class PresenceKeeper implements Presence {
   #registered = false;
   readonly #rest: WakeableSleep;
   #isWoken = false;
-  /** The wanted length of the lease, if it is longer than usual. */
+  /** The requested lease TTL, if longer than the default. */
   #wanted: { readonly ttlMs: number; readonly until: number } | undefined;
-  /** The length of the current lease. */
+  /** The TTL of the current lease. */
   #heldTtlMs: number | undefined;
 
   constructor(options: PresenceOptions) {
@@ -150,10 +152,11 @@ class PresenceKeeper implements Presence {
       await links.request('heartbeat', this.#lease, how);
       return;
     }
-    // A lease cannot change its length, so another length needs a new lease.
+    // A lease's TTL is fixed, so a different TTL requires a new lease.
     const kept = ttlMs === this.#heldTtlMs ? this.#lease?.leaseId : undefined;
     const asked = ttlMs === undefined ? { presence, leaseId: kept } : { presence, leaseId: kept, ttlMs };
-    // Only the answer names the lease. So a busy server or a slow line gets more time when no server was quick enough.
+    // The lease ID only arrives with the response, so extend the deadline after failures to allow for a busy server or
+    // slow link.
     const deadlineMs = Math.min(heartbeatDeadlineMs * (1 + failures), defaults.cellRequestDeadlineMs);
     const { leaseId, revision } = await links.request('register', asked, { signal, deadlineMs });
     this.#lease = { leaseId, revision };
@@ -165,8 +168,8 @@ class PresenceKeeper implements Presence {
   }
 
   /**
-   * Handles a failure. Returns how long to wait.
-   * @param failures how many there were in a row
+   * Handles a failure and returns the retry delay.
+   * @param failures the number of consecutive failures
    */
   #afterFailure(error: unknown, failures: number): number {
     const { log, rng } = this.#options;

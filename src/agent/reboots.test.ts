@@ -12,7 +12,7 @@ test.each([
   [false, true, 'now', 'refused'],
   [true, false, 'now', 'refused'],
 ])(
-  'allowed: %s, systemd: %s, an order for the boot %s: %s',
+  'reboot allowed: %s, systemd: %s, requested boot ID: %s, result: %s',
   async (allowReboot, hasSystemd, hostBoot, end) => {
     const reboot = vi.fn(async () => undefined);
     const rebooter = {
@@ -40,7 +40,7 @@ test.each<[Record<string, string>, string | undefined]>([
   [{ 'boot/vmlinuz-6.1.0-9-amd64': '', 'boot/vmlinuz-6.1.0-8-amd64': '' }, undefined],
   [{ 'boot/vmlinuz-6.1.0-9-amd64': '', 'boot/vmlinuz-6.1.0-10-amd64': '' }, 'kernel 6.1.0-10-amd64'],
   [{ 'boot/vmlinuz-6.1.0-10-rt-amd64': '' }, undefined],
-])('what asks for a reboot with %j', async (files, needed) => {
+])('detects whether a reboot is required, given %j', async (files, needed) => {
   const root = mkdtempSync(join(tmpdir(), 'skep-reboot-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   for (const [path, text] of Object.entries(files)) {

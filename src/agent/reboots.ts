@@ -1,4 +1,4 @@
-/** Reboots this host when an operator asks for it. The cell checks its own setting: no server can overrule that. */
+/** Reboots this host at an operator's request. The cell checks its local setting, which no server can override. */
 import { type RebootAnswer, type RebootRequest, rebootObstacles } from '../api/hosts/reboot-question.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { clipped } from '../base/core/text.ts';
@@ -9,9 +9,9 @@ export interface Rebooter {
   readonly hostBoot: string;
   readonly hasSystemd: boolean;
   uptimeMs(): number;
-  /** What asks for a reboot. Undefined: nothing does. */
+  /** Returns the reason a reboot is required, if any. */
   neededFor(): Promise<string | undefined>;
-  /** Resolves a moment before the host goes down. A second call does nothing more. */
+  /** Resolves just before the host goes down. Idempotent. */
   reboot(): Promise<void>;
 }
 

@@ -1,4 +1,4 @@
-/** Adds the id of a request to what a cell logs about the LRPs and tasks that the request has changed. */
+/** Adds the request ID to a cell's log lines about the LRPs and tasks that the request changed. */
 import type { Assignments } from '../api/cells/cell-protocol.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log, LogFields } from '../base/log.ts';
@@ -19,7 +19,7 @@ export class RequestLog {
   take({ requests = [], lrps, tasks }: Pick<Assignments, 'requests' | 'lrps' | 'tasks'>): void {
     if (requests.length + this.#known.size === 0) return;
     const now = this.#clock.monotonic();
-    // These have changed since, and not by a request.
+    // Workloads left in this set have since changed without a request, so their IDs are dropped.
     const others = new Set([
       ...lrps.map(({ actual }) => `lrp ${actual.guid}`),
       ...tasks.map(({ guid }) => `task ${guid}`),

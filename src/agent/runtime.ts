@@ -34,28 +34,28 @@ export interface RuntimeInfo {
   /** Such as `docker 20.10.24` or `podman 4.3.1`. */
   readonly name: string;
   readonly memoryMb: number;
-  /** The directory of this host with the data of containers. */
+  /** The host directory that holds container data. */
   readonly containersPath: string;
   /** Size of the file system with that directory. */
   readonly diskMb: number;
   /** Whether the engine can limit the disk of a container. */
   readonly canLimitDisk: boolean;
-  /** It runs as an ordinary user, so this host has no route to its containers. */
+  /** The engine runs as an ordinary user, so this host has no route to its containers. */
   readonly isRootless?: boolean;
   /** The limits that a rootless engine would ignore or refuse. */
   readonly unlimited?: readonly Controller[];
-  /** With `userns-remap`: who root of a container is on this host. */
+  /** With `userns-remap`, the host IDs that a container's root user maps to. */
   readonly remappedTo?: { readonly uid: number; readonly gid: number } | undefined;
-  /** What placement rules can ask for. */
+  /** Available container runtimes, which placement rules can require. */
   readonly runtimes?: readonly string[];
   readonly volumeDrivers?: readonly string[];
-  /** Present while the host is in a Docker Swarm: what its containers take. */
+  /** Memory taken by Swarm containers. Set only while the host is in a Docker Swarm. */
   readonly swarm?: { readonly memoryMb: number } | undefined;
 }
 
 export interface LogOptions {
   readonly follow: boolean;
-  /** How many of the last lines. Undefined: all. */
+  /** Number of trailing lines to return. Defaults to all. */
   readonly tail?: number | undefined;
   /** Only lines from this moment on, in ms since 1970. */
   readonly since?: number | undefined;
@@ -68,7 +68,7 @@ export interface LogLine {
   readonly text: string;
   /** The line was split, and the next one continues it. */
   readonly goesOn?: boolean;
-  /** What was written after it, if that was not a newline alone. */
+  /** The line terminator, if not a plain newline. */
   readonly ending?: string;
   /** Lines before this one are missing: they were written faster than they were read. */
   readonly isAfterGap?: boolean;
@@ -82,16 +82,19 @@ export interface LogFile {
 }
 
 export interface LogPlace {
-  /** False: the engine keeps none, as for an interactive task. */
+  /** False if the engine keeps no log, as for an interactive task. */
   readonly hasLog: boolean;
   readonly isRunning: boolean;
   readonly createdAt: number;
-  /** Absent: only `logs` reads it. */
+  /** Undefined if the log can only be read through `logs`. */
   readonly file?: LogFile;
 }
 
 export interface ExecOptions {
-  /** It is a check. It is refused while several of its earlier runs continue that this host could not end. */
+  /**
+   * Set for health checks. The exec is rejected while several earlier runs that the host could not kill are still
+   * running.
+   */
   readonly isRepeated?: boolean;
   readonly args: readonly string[];
   readonly tty: boolean;
@@ -113,8 +116,8 @@ export interface ProcessStream {
   /** Set for a main process that has a terminal. */
   readonly hasTerminal?: boolean;
   /**
-   * The output in order. With a terminal, `stderr` only says why the process could not start. A slow reader slows the
-   * process down.
+   * The output, in order. With a terminal, `stderr` carries only startup errors. A slow reader applies backpressure to
+   * the process.
    */
   readonly output: AsyncIterable<{ readonly stream: 'stdout' | 'stderr'; readonly data: Uint8Array }>;
   write(data: Uint8Array): Promise<void>;
@@ -123,7 +126,7 @@ export interface ProcessStream {
   resize(size: TerminalSize): Promise<void>;
   /** Sends a signal to the process. After `exec`, SIGTERM, SIGHUP and SIGKILL reach its children first. */
   kill(signalName: string): Promise<void>;
-  /** The exit status, when the output has ended. Undefined: it is not known. */
+  /** Resolves after the output ends, with the exit status or undefined if it is unknown. */
   readonly exitCode: Promise<number | undefined>;
 }
 
@@ -131,7 +134,7 @@ interface EngineVolumes {
   has(name: string, options: { readonly signal: AbortSignal }): Promise<boolean>;
   /** Returns false when the engine refuses, because a container mounts it. One that does not exist counts as removed. */
   remove(name: string, options: { readonly signal: AbortSignal }): Promise<boolean>;
-  /** Does now what `create` does for a mount with `isFilled`. */
+  /** Populates a mount from the image, as `create` does for mounts with `isFilled`. */
   fill(image: string, mount: ContainerMount, options: { readonly signal: AbortSignal }): Promise<void>;
 }
 
@@ -139,7 +142,7 @@ export interface ListOptions {
   readonly clusterId: string;
   readonly cellId: string;
   readonly signal: AbortSignal;
-  /** The engine is not asked about the others. It answers nothing about a container whose start hangs. */
+  /** Limits which containers are inspected, because inspecting one whose start hangs blocks too. */
   readonly only?: (identity: ContainerIdentity) => boolean;
 }
 
@@ -152,9 +155,8 @@ export interface Runtime {
   /** Undefined when there is no such container. */
   inspect(id: string, options: { readonly signal: AbortSignal }): Promise<Container | undefined>;
   /**
-   * Makes sure that the image is on this host, and pulls it if needed. Throws `ResourceNotFound` or `Unavailable` with
-   * the reason of the registry. `onProgress` is called when a pull begins, and during it if the engine reports
-   * it. Resolves with the id of the image if it was pulled.
+   * Pulls the image if needed, and resolves with its ID if it was pulled. Throws `ResourceNotFound` or `Unavailable`
+   * with the registry's error. `onProgress` is called when a pull starts and whenever the engine reports progress.
    */
   ensureImage(
     image: string,
@@ -162,24 +164,26 @@ export interface Runtime {
       readonly signal: AbortSignal;
       readonly onProgress?: ((progress: PullProgress) => void) | undefined;
       readonly pull?: PullPolicy | undefined;
-      /** Asks the cluster for mirrors and logins. It is called only when a pull begins. */
+      /** Fetches registry mirrors and credentials from the cluster. Called only when a pull starts. */
       readonly sources?: (() => Promise<readonly Source[]>) | undefined;
     },
   ): Promise<string | undefined>;
-  /** The ports that an image of this host names. Right after `ensureImage` the engine need not be asked again. */
+  /** Returns the ports that a local image exposes. Needs no engine call right after `ensureImage`. */
   exposedPorts(image: string, options: { readonly signal: AbortSignal }): Promise<readonly ExposedPort[]>;
-  /** What the image of a container says about its health. Empty: nothing, or there is no such container. */
+  /**
+   * Returns the health check defined by a container's image. Empty if there is none or the container does not exist.
+   */
   imageHealthcheck(id: string, options: { readonly signal: AbortSignal }): Promise<ImageHealthcheck>;
-  /** What this host has under a name. Undefined: nothing. */
+  /** Returns the local image with this name, if any. */
   heldImage(image: string, options: { readonly signal: AbortSignal }): Promise<HeldImage | undefined>;
-  /** Asks the registry what it has under a name. Throws with its reason when it has nothing or does not answer. */
+  /** Looks up an image in its registry. Throws with the reason if it is missing or the registry does not respond. */
   registryImage(
     image: string,
     options: { readonly signal: AbortSignal; readonly sources?: readonly Source[] | undefined },
   ): Promise<RegistryImage>;
-  /** Whether the registry has a newer image. It pulls nothing, and a failure is part of the answer. */
+  /** Checks the registry for a newer image without pulling. Failures are reported in the result. */
   imageNews(question: NewsQuestion, options: { readonly signal: AbortSignal }): Promise<ImageNews>;
-  /** Throws `InvalidRequest` when the registry refuses the login, and another error when it does not answer. */
+  /** Throws `InvalidRequest` if the registry rejects the credentials, and another error if it does not respond. */
   testSource(source: Source, options: { readonly signal: AbortSignal }): Promise<void>;
   /** All images of this host. */
   images(options: { readonly signal: AbortSignal }): Promise<readonly StoredImage[]>;
@@ -193,19 +197,19 @@ export interface Runtime {
   stop(id: string, options: { readonly graceMs: number; readonly signal: AbortSignal }): Promise<void>;
   /** Sends a signal to the main process. Does nothing when the container has ended or does not exist. */
   kill(id: string, signalName: string, options: { readonly signal: AbortSignal }): Promise<void>;
-  /** Freezes all its processes. Throws when it does not run. */
+  /** Freezes all of the container's processes. Throws if it is not running. */
   pause(id: string, options: { readonly signal: AbortSignal }): Promise<void>;
   /** Does nothing when the container is not paused or does not exist. `onResumed` may come before the engine responds. */
   unpause(
     id: string,
     options: { readonly signal: AbortSignal; readonly onResumed?: () => void },
   ): Promise<void>;
-  /** Removes the container, and its `imageVolumes` unless it keeps them. Does nothing when it does not exist. */
+  /** Removes the container, and its `imageVolumes` unless `keepsVolumes` is set. Does nothing if it does not exist. */
   remove(
     id: string,
     options: { readonly signal: AbortSignal; readonly keepsVolumes?: boolean },
   ): Promise<void>;
-  /** Absent: the engine makes no volumes for the `VOLUME`s of an image. */
+  /** Undefined if the engine does not create volumes for an image's `VOLUME` instructions. */
   readonly volumes?: EngineVolumes;
   /**
    * Calls `onEvent` for every event of this cell's containers until the signal aborts. Throws when the engine ends the
@@ -220,8 +224,8 @@ export interface Runtime {
   logPlace(id: string, options: { readonly signal: AbortSignal }): Promise<LogPlace | undefined>;
   exec(id: string, options: ExecOptions): Promise<ProcessStream>;
   /**
-   * Ends processes that `exec` started and nobody reads any more. They are found by an environment variable whose value
-   * `matches`. Sends SIGHUP, then SIGKILL.
+   * Terminates orphaned `exec` processes with SIGHUP, then SIGKILL. They are identified by an environment variable
+   * whose value `matches`.
    */
   endExecs(
     id: string,
@@ -231,14 +235,14 @@ export interface Runtime {
       readonly signal: AbortSignal;
     },
   ): Promise<EndedExecs>;
-  /** Connects to the main process. `beforeStart`: of an interactive container that was only created. */
+  /** Attaches to the main process. Set `beforeStart` for an interactive container that has not been started yet. */
   attach(
     id: string,
     options: { readonly stdin: boolean; readonly beforeStart?: boolean; readonly signal: AbortSignal },
   ): Promise<ProcessStream>;
   /** For `skep cp`. */
   files?(id: string): Promise<ContainerFiles>;
-  /** Whether `files` reads or writes an archive. Docker starts no command in the container meanwhile. */
+  /** True while `files` is transferring an archive. Docker starts no commands in the container during that time. */
   isCopying?(id: string): boolean;
   /**
    * Reads one file. Throws `TooLarge` when it has more than `maxBytes`, and `ResourceNotFound` when it does not exist.
@@ -252,6 +256,6 @@ export interface Runtime {
 
 export interface EndedExecs {
   readonly ended: number;
-  /** Processes whose variables could not be read now. The caller must look again. */
+  /** Number of processes whose environment could not be read. The caller must check again. */
   readonly unknown: number;
 }

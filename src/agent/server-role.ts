@@ -1,7 +1,4 @@
-/**
- * The part of this host that can be a server, as the cell sees it. The leader asks a host through its cell to become a
- * server.
- */
+/** The cell's interface to this host's server role. The leader promotes a host to a server through its cell. */
 import type { StreamRequest } from '../api/cells/cell-protocol.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
@@ -14,11 +11,11 @@ export type ServeRequest = Extract<StreamRequest, { kind: 'serve' }>;
 export interface ServerRole {
   /** Whether this host can be a server, why not, and whether it is one. */
   capability(): NonNullable<CellPresence['serving']>;
-  /** Begins to be a server. Resolves when this is stored and has begun. Throws the refusal. */
+  /** Starts the promotion to server. Resolves once it is saved and under way, or throws if it is rejected. */
   serve(request: ServeRequest): Promise<void>;
 }
 
-/** Answers the leader's request when the host has begun. The leader sees the result in the list of members. */
+/** Responds to the leader once the promotion has started. The leader sees the outcome in the member list. */
 export async function serveOrder(
   role: ServerRole | undefined,
   log: Log,

@@ -35,7 +35,7 @@ async function look(
   return { socket, samples, controls };
 }
 
-test('the first sample of a cell comes within half a second, then one an interval', async () => {
+test('sends the first sample within half a second, then one per interval', async () => {
   const { world: cell } = await world();
   const { samples, controls } = await look(cell);
   await cell.clock.advance(500);
@@ -55,7 +55,7 @@ test('the first sample of a cell comes within half a second, then one an interva
   expect(samples).toHaveLength(4);
 });
 
-test('one instance is shown alone, and nobody looks at the host', async () => {
+test("an instance's stream excludes other instances and the host", async () => {
   const { world: cell, guids } = await world();
   const { samples } = await look(cell, guids[1]);
   await cell.clock.advance(500);
@@ -63,7 +63,7 @@ test('one instance is shown alone, and nobody looks at the host', async () => {
   expect(samples[0]?.containers.map(({ name }) => name)).toEqual(['web/1']);
 });
 
-test('many who look cost as much as one, and nothing is read when nobody does', async () => {
+test('watchers share one measurement, and nothing is measured without watchers', async () => {
   const { world: cell, guids } = await world();
   expect(cell.meter.reads).toBe(0);
   const looks = [await look(cell)];
@@ -80,7 +80,7 @@ test('many who look cost as much as one, and nothing is read when nobody does', 
   expect(cell.meter.reads).toBe(after);
 });
 
-test('a container that ends is left out from then on', async () => {
+test('omits a container after it exits', async () => {
   const { world: cell } = await world();
   const { samples } = await look(cell);
   await cell.clock.advance(500);
@@ -89,14 +89,14 @@ test('a container that ends is left out from then on', async () => {
   expect(samples.at(-1)?.containers.map(({ name }) => name)).toEqual(['web/1']);
 });
 
-test('an instance that is not there is refused with a reason', async () => {
+test('rejects an unknown instance with NotRunning', async () => {
   const { world: cell } = await world();
   const { controls, samples } = await look(cell, 'nosuch');
   expect(controls).toEqual([expect.objectContaining({ kind: 'error', code: 'NotRunning' })]);
   expect(samples).toEqual([]);
 });
 
-test('an instance has all its containers, the main one first', async () => {
+test('lists all containers of an instance, the main one first', async () => {
   const cell = await cellWorld({});
   onTestFinished(() => cell.stopAgent());
   cell.servers.desire({ guid: 'web', image: 'app', sidecars: [{ name: 'vpn', image: 'vpn' }] });

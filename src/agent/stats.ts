@@ -25,7 +25,7 @@ export interface StatsOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly signal: AbortSignal;
-  /** The directory of the containers, whose disk is measured. Undefined until the engine has said it. */
+  /** The container data directory, whose disk is measured. Undefined until the engine reports it. */
   containersPath(): string | undefined;
   /** The containers that run now. */
   running(): readonly Container[];
@@ -38,7 +38,7 @@ interface Round {
 }
 
 interface Look {
-  /** Undefined: the whole cell. */
+  /** Undefined when watching the whole cell. */
   readonly instanceGuid: string | undefined;
 }
 
@@ -114,7 +114,7 @@ export class Stats implements StreamService<StatsRequest> {
     }
   }
 
-  /** Uses existing readings if they are enough, or makes two new ones. */
+  /** Builds the first sample from existing readings if possible, or takes two new ones. */
   async #first(look: Look, signal: AbortSignal): Promise<StatsSample> {
     const rounds = this.#rounds;
     if (rounds !== undefined && this.#isIn(look, rounds.before)) {
@@ -135,7 +135,7 @@ export class Stats implements StreamService<StatsRequest> {
     if (looks.some(({ instanceGuid }) => instanceGuid === undefined)) return running;
     const guids = new Set(looks.map(({ instanceGuid }) => instanceGuid));
     const own = running.filter(({ identity }) => guids.has(identity.instanceGuid));
-    // Older clients read only the first one.
+    // Put the main container first, because older clients read only the first entry.
     return own.sort(
       (a, b) => Number(a.identity.sidecar !== undefined) - Number(b.identity.sidecar !== undefined),
     );

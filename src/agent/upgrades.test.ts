@@ -1,4 +1,4 @@
-/** Upgrades as a server asks for them, with an installer that writes down what it is told. */
+/** Tests server-requested upgrades with an installer that records its calls. */
 import { expect, it } from 'vitest';
 import { socketPair } from '../../test/kit/socket-pair.ts';
 import type { UpgradeAction } from '../api/auth/server-shapes.ts';
@@ -60,7 +60,7 @@ async function framesOf(socket: Socket): Promise<unknown[]> {
 
 const order = JSON.stringify({ action: 'install', bytes: 6, sha256: 'a'.repeat(64) });
 
-it('takes the file in as many frames as it comes, then runs the installer and reports', async () => {
+it('receives the file across several frames, runs the installer and reports the result', async () => {
   const installer = fakeInstaller();
   installer.release();
   const upgrades = new Upgrades({ installer, log: silentLog, presence });
@@ -69,7 +69,7 @@ it('takes the file in as many frames as it comes, then runs the installer and re
   expect(answer).toEqual([{ kind: 'opened' }, { code: 0, lines: ['done'] }, { kind: 'exit', code: 0 }]);
 });
 
-it('keeps the cell present while its agent restarts, and as usual once it has not', async () => {
+it('extends the presence lease for a restart, and reverts it if none happens', async () => {
   const installer = fakeInstaller();
   installer.release();
   const noting = {
@@ -84,13 +84,13 @@ it('keeps the cell present while its agent restarts, and as usual once it has no
   expect(installer.told).toEqual(['abcdef', 'check', 'as usual']);
 });
 
-it('says how the last one ended, which is asked after a restart', async () => {
+it('reports the result of the last upgrade', async () => {
   const upgrades = new Upgrades({ installer: fakeInstaller(), log: silentLog, presence });
   const answer = await ask(upgrades, 'last', '{"action":"last"}');
   expect(answer[1]).toEqual({ code: 7, lines: ['the disk is full'] });
 });
 
-it('does one at a time, and only what the journal says', async () => {
+it('rejects concurrent upgrades, and actions that do not match the audit log', async () => {
   const installer = fakeInstaller();
   const upgrades = new Upgrades({ installer, log: silentLog, presence });
   const first = ask(upgrades, 'rollback', '{"action":"rollback"}');
@@ -105,7 +105,7 @@ it('does one at a time, and only what the journal says', async () => {
   );
 });
 
-it('refuses what is no order, and a host where nothing was installed', async () => {
+it('rejects malformed orders, and hosts not installed by install.sh', async () => {
   const upgrades = new Upgrades({ installer: fakeInstaller(), log: silentLog, presence });
   for (const text of ['', '[]', '{"action":"format"}', '{"action":"install","bytes":-1,"sha256":"x"}']) {
     await expect(ask(upgrades, 'install', text)).rejects.toBeInstanceOf(SkepError);

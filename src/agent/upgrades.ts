@@ -30,8 +30,8 @@ export class Upgrades implements StreamService<UpgradeRequest> {
   }
 
   /**
-   * Throws `InvalidStateTransition` when the program was not installed, and `ResourceConflict` while another upgrade
-   * continues.
+   * Throws `InvalidStateTransition` if the agent was not installed by install.sh, and `ResourceConflict` while another
+   * upgrade is running.
    */
   async serve(socket: Socket, request: UpgradeRequest, signal: AbortSignal): Promise<void> {
     const { installer } = this.#options;
@@ -97,7 +97,7 @@ export class Upgrades implements StreamService<UpgradeRequest> {
   }
 }
 
-/** The data of a client, frame by frame. */
+/** Yields the payload of each stdin frame from the client. */
 async function* payloads(socket: Socket): AsyncGenerator<Uint8Array, undefined> {
   for await (const data of socket.messages) {
     const frame = typeof data === 'string' ? undefined : unpackFrame(data);
@@ -119,7 +119,7 @@ function jsonOf(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch {
-    // The schema refuses undefined.
+    // The schema will reject undefined.
     return undefined;
   }
 }

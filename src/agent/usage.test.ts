@@ -1,4 +1,4 @@
-/** What a cell measures, keeps and tells, with a meter that counts half a core for each container. */
+/** Tests how a cell measures, retains and reports usage, with a meter that reports half a core per container. */
 import { expect, onTestFinished, test } from 'vitest';
 import { type CellWorld, cellWorld } from '../../test/kit/cells/cell-world.ts';
 import { statsIntervalMs } from '../api/cells/stats-shapes.ts';
@@ -28,7 +28,7 @@ async function ask({ servers, clock }: CellWorld, of?: string[]): Promise<KeptUs
   return keptUsageSchema.parse(frames[0]);
 }
 
-test('the cell keeps a value each 15 s, though nobody looks', async () => {
+test('records a sample every 15 s even without watchers', async () => {
   const { cell, guids } = await world(false);
   await cell.clock.advance(4 * usageEveryMs);
   const { kept, ageMs, everyMs } = await ask(cell);
@@ -43,14 +43,14 @@ test('the cell keeps a value each 15 s, though nobody looks', async () => {
   expect((await ask(cell, [guids[1] ?? ''])).kept.map(({ name }) => name)).toEqual(['web/1']);
 });
 
-test('a server of an older release gets no figures, and the link goes on', async () => {
+test('sends no metrics to an older server, and keeps the link open', async () => {
   const { cell } = await world(false);
   await cell.clock.advance(10 * usageEveryMs);
   expect(cell.servers.figures).toEqual([]);
   expect(cell.servers.ends).toEqual([]);
 });
 
-test('a server that takes figures gets all of them every 15 s, with those of the host', async () => {
+test('sends container and host metrics every 15 s to a server that supports them', async () => {
   const { cell, guids } = await world(true);
   await cell.clock.advance(2 * usageEveryMs);
   cell.servers.figures.length = 0;
@@ -67,7 +67,7 @@ test('a server that takes figures gets all of them every 15 s, with those of the
   });
 });
 
-test('a server that connects gets the newest figures at once', async () => {
+test('sends the latest metrics as soon as a server connects', async () => {
   const { cell, guids } = await world(true);
   await cell.clock.advance(2 * usageEveryMs);
   cell.servers.figures.length = 0;
@@ -77,7 +77,7 @@ test('a server that connects gets the newest figures at once', async () => {
   expect(cell.servers.figures).toEqual([expect.objectContaining({ isAll: true, of: guids })]);
 });
 
-test('what somebody looks at is measured every 2 s, and only for as long as was asked', async () => {
+test('measures watched containers every 2 s, only for the requested duration', async () => {
   const { cell, guids } = await world(true);
   await cell.clock.advance(2 * usageEveryMs);
   const close = () => cell.servers.figures.filter(({ isAll }) => !isAll);

@@ -1,6 +1,6 @@
 /**
- * Measures the CPU and memory of all containers every 15 s, keeps them, and tells the servers. What somebody
- * looks at is measured every 2 s. Clients that want everything about a container get more: see stats.ts.
+ * Measures the CPU and memory of all containers every 15 s, retains the samples and reports them to the servers.
+ * Watched containers are measured every 2 s. See stats.ts for detailed container stats.
  */
 
 import type { MeasureOrder } from '../api/cells/cell-protocol.ts';
@@ -29,9 +29,9 @@ import type { MetricFiles } from './metrics/files.ts';
 import { MetricRecorder } from './metrics/recorder.ts';
 import { Stats } from './stats.ts';
 
-/** By then an agent that starts has listed its containers. */
+/** Delays the first sample until a starting agent has listed its containers. */
 const firstMs = 2_000;
-/** More containers are not measured more often. */
+/** Maximum number of containers measured at the faster rate. */
 const closeMax = 1_000;
 
 interface UsageOptions {
@@ -44,13 +44,13 @@ interface UsageOptions {
   readonly rng: Rng;
   readonly log: Log;
   readonly signal: AbortSignal;
-  /** The directory of the containers, whose disk is measured. Undefined until the engine has said it. */
+  /** The container data directory, whose disk is measured. Undefined until the engine reports it. */
   containersPath(): string | undefined;
   /** The containers that run now. */
   running(): readonly Container[];
   /** The sizes of the volumes whose active copy is here, by name. */
   volumes(): ReadonlyMap<string, number>;
-  /** Sends this to all servers that take it. */
+  /** Sends metrics to all servers that support them. */
   tell(message: NamedMetrics): void;
 }
 
@@ -62,7 +62,7 @@ export class Usage implements StreamService<StatsRequest> {
   /** Resolves when the signal has aborted. */
   readonly done: Promise<void>;
   readonly #loop: Loop;
-  /** Until when each container is measured more often. */
+  /** When fast sampling ends for each watched container. */
   readonly #close = new Map<string, number>();
   #hostIsCloseUntil = 0;
   #host: HostReading | undefined;
@@ -106,12 +106,12 @@ export class Usage implements StreamService<StatsRequest> {
     this.#history?.restarts(instance);
   }
 
-  /** A server has just connected, and knows nothing yet. */
+  /** Resends the latest metrics for a newly connected server. */
   tellNewest(): void {
     if (this.#newest !== undefined) this.#options.tell(this.#newest);
   }
 
-  /** Measures these every 2 s for a while. */
+  /** Measures the given containers every 2 s for `forMs`. */
   lookCloser({ of, host, forMs }: MeasureOrder): void {
     const until = this.#options.clock.monotonic() + forMs;
     for (const guid of of)
@@ -136,7 +136,7 @@ export class Usage implements StreamService<StatsRequest> {
     if (this.#host !== undefined) this.#history?.measured(this.#host, measured);
     this.#newest = metricsMessage(metrics, host, true);
     tell(this.#newest);
-    // CPU needs two readings, and the next one of all containers is far away.
+    // CPU usage needs two readings, so take the second early instead of waiting for the next full sweep.
     const of = measured.map(({ instanceGuid }) => instanceGuid);
     if (isFirst) this.lookCloser({ of, host: true, forMs: 2 * statsIntervalMs });
   }
@@ -158,7 +158,7 @@ export class Usage implements StreamService<StatsRequest> {
   async #measure(containers: readonly Container[]): Promise<Measured[]> {
     const { meter, clock } = this.#options;
     const readings = await meter.usage(containers);
-    // The engine tells the start by the time of day.
+    // The engine reports start times by the wall clock, so convert them to monotonic time.
     const offset = clock.now() - clock.monotonic();
     return containers.flatMap(({ id, identity, startedAt }): Measured[] => {
       const reading = readings.get(id);
@@ -166,7 +166,7 @@ export class Usage implements StreamService<StatsRequest> {
       const { kind, guid, index, sidecar } = identity;
       const name = kind === 'lrp' ? withSidecarName(instanceName(guid, index), sidecar) : guid;
       const since = startedAt === undefined ? undefined : startedAt - offset;
-      // All containers of an instance show the traffic of its one network.
+      // An instance's containers share one network, so count its traffic only for the main container.
       const own = sidecar === undefined ? reading : { ...reading, rxBytes: undefined, txBytes: undefined };
       return [{ name, instanceGuid: containerKey(identity), startedAt: since, reading: own }];
     });

@@ -1,4 +1,4 @@
-/** The group "Access" of the commands in verbs.ts. */
+/** The "Access" group of commands in verbs.ts. */
 
 const access = 'Access:';
 

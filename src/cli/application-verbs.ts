@@ -1,4 +1,4 @@
-/** The group "Applications" of the commands in verbs.ts. */
+/** The "Applications" group of commands in verbs.ts. */
 
 const applications = 'Applications:';
 

@@ -1,4 +1,4 @@
-/** Reads the file of `--ca`, in PEM or DER. */
+/** Reads the `--ca` file, in PEM or DER format. */
 import type { Cli } from './cli.ts';
 import { readPemFile } from './routes/https/pem-file.ts';
 import { readFile } from './workloads/spec-flags.ts';
@@ -8,7 +8,7 @@ export async function readCa({ io, signal }: Cli, path: string | undefined): Pro
   try {
     return readFile(io, path, '--ca');
   } catch {
-    // DER is no text. This reader also says what else is wrong with the file.
+    // DER is binary, so reading it as text fails. This reader also reports any other problem with the file.
     return (await readPemFile(path, signal)).certificates.join('');
   }
 }

@@ -1,4 +1,7 @@
-/** What the work of a command gets from `runCli`. Commands import it from cli.ts; what cli.ts loads imports it from here. */
+/**
+ * The context that `runCli` passes to a command. Commands import it from cli.ts, but modules that cli.ts loads import
+ * it from here.
+ */
 import type { TlsSource } from '../base/certificates.ts';
 import type { Client } from '../client/client.ts';
 import type { Tunnel } from '../client/options.ts';
@@ -13,24 +16,24 @@ export interface Cli extends Pick<Host, 'project'> {
   readonly client: Client;
   /** The address that the client talks to. */
   readonly address: Address;
-  /** The context whose certificate the client uses; undefined: none. */
+  /** The context whose certificate the client uses, if any. */
   readonly context: NamedContext | undefined;
   readonly flags: GlobalFlags;
   readonly format: Format;
-  /** `--timeout` is from the operator, and not the default. */
+  /** Whether `--timeout` was given explicitly. */
   readonly isTimeoutTyped: boolean;
   /** Whether standard output shows colours. */
   readonly colour: boolean;
   readonly paint: Paint;
-  /** Aborts at Ctrl-C or SIGTERM. */
+  /** Aborted on Ctrl-C or SIGTERM. */
   readonly signal: AbortSignal;
   /** Prints a line of the result to standard output. Like `note` and `warn`, it escapes a string. */
   print(line: Line): void;
   /** Prints progress and notes to standard error; silent with -q. */
   note(line: Line): void;
-  /** Like `note`, but also with -q. */
+  /** Like `note`, but prints even with -q. */
   warn(line: Line): void;
-  /** Only with `--plan`: ends the command in place of this question. */
+  /** Set only with `--plan`. Ends the command instead of showing the prompt. */
   readonly endAtQuestion?: (question: string) => void;
 }
 
@@ -52,7 +55,7 @@ export async function printData(cli: Cli, data: unknown): Promise<undefined> {
   }
 }
 
-/** Whether a program reads the output, so that standard output may hold nothing else. */
+/** Whether the output format is machine-readable, in which case nothing else may go to standard output. */
 export function isData(cli: Cli): boolean {
   return cli.format === 'json' || cli.format === 'yaml' || cli.format === 'jsonl';
 }

@@ -10,7 +10,7 @@ import { confirm } from './prompt.ts';
 const typed = 'a\u001b[2J\u001b[31m\nskep: forged\u202e';
 const shown = 'a^[[2J^[[31m^Jskep: forged\\u{202e}';
 
-/** All that `work` writes to a terminal on which somebody answers yes. */
+/** Returns everything `work` writes to a terminal where prompts are answered with yes. */
 async function outputOf(work: (cli: Cli) => unknown, output = 'table'): Promise<string> {
   let text = '';
   const stream = { isTTY: true, write: (data: string) => (text += data) };
@@ -39,27 +39,27 @@ test.each(['print', 'note', 'warn'] as const)(
   },
 );
 
-test('painted text keeps the colours of Skep and its newlines, and nothing else', async () => {
+test("painted text keeps Skep's colours and newlines, and escapes other control characters", async () => {
   const text = await outputOf((cli) => cli.print(painted(`${cli.paint('red', 'no')}\n\u001b[8m\u001b[2J\r`)));
   expect(text).toBe('\u001b[31mno\u001b[0m\n^[[8m^[[2J^M\n');
 });
 
-test('a question is escaped line by line', async () => {
+test('escapes prompts line by line', async () => {
   expect(await outputOf((cli) => confirm(cli, typed))).toBe(`${shown} [y/N] `);
   expect(await outputOf((cli) => confirm(cli, [typed, 'Continue?']))).toBe(`${shown}\nContinue? [y/N] `);
 });
 
-test('a picture of progress is escaped before it is cut', async () => {
+test('escapes progress output before truncating it', async () => {
   const text = await outputOf((cli) => pictureOf(cli).draw([typed, '\u0007'.repeat(50)]));
   expect(text).toBe(`${shown}\n${'^G'.repeat(39)}…\n`);
 });
 
-test('JSON keeps its lines and its data', async () => {
+test('escaping JSON preserves its layout and data', async () => {
   const text = await outputOf((cli) => printData(cli, { typed }), 'json');
   expect(text).toBe('{\n  "typed": "a\\u001b[2J\\u001b[31m\\nskep: forged\\u202e"\n}\n');
 });
 
-test('the JSON of a plan has the lines and the question as a terminal shows them', async () => {
+test("a plan's JSON contains the lines and prompt as a terminal would show them", async () => {
   const work = async (cli: Cli): Promise<undefined> => {
     cli.warn(typed);
     await confirm(cli, typed);

@@ -1,6 +1,5 @@
 /**
- * One run of a command: its client, its output, and the signal that ends it. Every command that talks to the cluster
- * begins with `runCli`.
+ * Sets up a command's client, output and abort signal. Every command that talks to the cluster starts with `runCli`.
  */
 
 import { checkedRequestId } from '../api/request-id.ts';
@@ -28,13 +27,13 @@ const defaultAddress = '127.0.0.1:7400';
 export interface CliOptions {
   /** Output formats that only this command has. */
   readonly moreFormats?: readonly Format[];
-  /** The command asks no cluster, so a broken context does not matter. */
+  /** The command does not contact a cluster, so a broken context is ignored. */
   readonly offline?: boolean;
   /** Pass Ctrl-C on to the remote program instead of ending the command. */
   readonly forwardsInterrupt?: boolean;
 }
 
-/** Runs the body of a command, repeatedly if `-w` asks for that. */
+/** Runs the body of a command, repeatedly if `-w` is set. */
 export async function runCli(
   host: Host,
   command: Command,
@@ -138,7 +137,7 @@ async function runWork(cli: Cli, command: Command, work: Work) {
   return await (isPlan ? dryRun : withReceipt)(cli, work);
 }
 
-/** All requests of one command have the same id. */
+/** All requests from one command share an ID. */
 function requestIdOf(io: Io): string {
   const given = io.env['SKEP_REQUEST_ID'];
   return given ? checkedRequestId(given, 'SKEP_REQUEST_ID') : io.newRequestId();
@@ -153,7 +152,7 @@ async function renewalOf(
   tunnel: Tunnel | undefined,
 ): Promise<ContextRenewal | undefined> {
   if (context.name === contextVariable) {
-    // Nothing could store a new certificate, so somebody must.
+    // A renewed certificate cannot be saved to the variable, so warn the user to replace it.
     const days = Math.ceil(((context.context.endsAt ?? Infinity) - io.clock.now()) / 86_400_000);
     if (days <= 30)
       io.stderr.write(
@@ -174,9 +173,9 @@ async function renewalOf(
 type AddressFlags = Pick<GlobalFlags, 'server' | 'context'>;
 
 /**
- * Finds the cluster: by flags, else by variables, else by `skep ctx use`, else the socket of this host's agent, else
- * the loopback port. The certificate of the context is used only for addresses that belong to the context or begin
- * with https://. So a test cluster on this machine works whatever context is chosen.
+ * Resolves the cluster address from, in order: flags, environment variables, `skep ctx use`, the local agent's socket,
+ * and the loopback port. A context's certificate is used only for its own addresses and https:// URLs, so a local test
+ * cluster works with any context selected.
  */
 export async function addressOf(
   flags: AddressFlags,
@@ -208,8 +207,8 @@ export async function addressOf(
 }
 
 /**
- * The way to another server, with the same kind of connection as to the first one. A user of the local socket is
- * known only to that server, so then it is the socket again.
+ * Returns another server's address, using the same kind of connection. A local socket is returned unchanged, because
+ * only that server can identify its user.
  */
 export function anotherServer(first: Address, apiAddress: string): Address {
   if ('socketPath' in first) return first;

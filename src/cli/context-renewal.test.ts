@@ -1,4 +1,4 @@
-/** Contexts that renew themselves, and the verbs that change the authorities, against a server with TLS. */
+/** Tests automatic context renewal and the CA rotation commands against a TLS server. */
 import { expect, test } from 'vitest';
 import { accessCluster } from '../../test/kit/access-cluster.ts';
 import { because, noRoot } from '../../test/kit/skips.ts';
@@ -25,7 +25,7 @@ async function withUsers() {
 }
 
 test.skipIf(because(noRoot))(
-  'a context past two thirds of its life has another certificate after a command',
+  'a command renews a certificate that is past two thirds of its lifetime',
   async () => {
     const { contexts, userWith, contextOf, ps } = await withUsers();
     const before = await userWith('ada');
@@ -46,7 +46,7 @@ test.skipIf(because(noRoot))(
   },
 );
 
-test.skipIf(because(noRoot))('who was revoked meanwhile is refused, with what to do', async () => {
+test.skipIf(because(noRoot))('a revoked user is rejected and cannot renew', async () => {
   const { contexts, skep, userWith, contextOf, ps } = await withUsers();
   const before = await userWith('eve');
   contexts.set('eve', JSON.stringify({ ...before, renewAt: Date.now() - 1 }));
@@ -55,29 +55,26 @@ test.skipIf(because(noRoot))('who was revoked meanwhile is refused, with what to
   expect(contextOf('eve').certificate).toBe(before.certificate);
 });
 
-test.skipIf(because(noRoot))(
-  'access for a time is not prolonged by a change of the authorities',
-  async () => {
-    const { skep, userWith, contextOf, ps } = await withUsers();
-    const ada = await userWith('ada');
-    const guest = await userWith('guest', ['--ttl', '8h']);
-    expect(guest.renewAt).toBeUndefined();
-    expect(await skep(['cert', 'rotate-ca', 'finish'], true)).toMatchObject({ code: 4 });
-    expect(await skep(['cert', 'rotate-ca', 'start'], true)).toMatchObject({ code: 0 });
-    expect((await skep(['cert', 'rotate-ca', 'status'], true)).out).toMatch(
-      /Phase: +spread[^]*Pending: +host-a/,
-    );
-    for (const name of ['ada', 'guest']) expect(await ps(name)).toMatchObject({ code: 0 });
-    const renewed = contextOf('guest');
-    expect(renewed.trust).toBe(1);
-    expect(certificatesIn(renewed.ca)).toHaveLength(2);
-    expect(Math.abs((renewed.endsAt ?? 0) - (guest.endsAt ?? 0))).toBeLessThan(2_000);
-    expect(contextOf('ada').certificate).not.toBe(ada.certificate);
-  },
-);
+test.skipIf(because(noRoot))('CA rotation does not extend time-limited access', async () => {
+  const { skep, userWith, contextOf, ps } = await withUsers();
+  const ada = await userWith('ada');
+  const guest = await userWith('guest', ['--ttl', '8h']);
+  expect(guest.renewAt).toBeUndefined();
+  expect(await skep(['cert', 'rotate-ca', 'finish'], true)).toMatchObject({ code: 4 });
+  expect(await skep(['cert', 'rotate-ca', 'start'], true)).toMatchObject({ code: 0 });
+  expect((await skep(['cert', 'rotate-ca', 'status'], true)).out).toMatch(
+    /Phase: +spread[^]*Pending: +host-a/,
+  );
+  for (const name of ['ada', 'guest']) expect(await ps(name)).toMatchObject({ code: 0 });
+  const renewed = contextOf('guest');
+  expect(renewed.trust).toBe(1);
+  expect(certificatesIn(renewed.ca)).toHaveLength(2);
+  expect(Math.abs((renewed.endsAt ?? 0) - (guest.endsAt ?? 0))).toBeLessThan(2_000);
+  expect(contextOf('ada').certificate).not.toBe(ada.certificate);
+});
 
 test.skipIf(because(noRoot))(
-  'a change goes on by what hosts confirm, once, and finish waits for them',
+  'CA rotation advances once per host confirmation, and finish waits for the hosts',
   async () => {
     const { server, skep, put, userWith, ps } = await withUsers();
     for (const name of ['ada', 'guest']) await userWith(name);
@@ -119,7 +116,7 @@ test.skipIf(because(noRoot))(
 );
 
 test.skipIf(because(noRoot))(
-  'a command learns the servers, and keeps an address that the user has set',
+  'a command refreshes the server list, and keeps manually set addresses',
   async () => {
     const { server, contexts, skep, put, userWith, contextOf, ps } = await withUsers();
     const real = server.listening.address;

@@ -1,7 +1,7 @@
 /**
- * Renews the certificate of a context while a command works: after two thirds of its life, or when the cluster
- * replaces its CAs. It makes a new key, and replaces the file in one step. It never makes a command fail, and
- * never prints what the file holds. It also keeps the servers of the context up to date.
+ * Renews a context's certificate in the background, after two thirds of its lifetime or when the cluster rotates its
+ * CAs. Renewal generates a new key and replaces the file atomically. It never fails a command or prints the file's
+ * contents. Also keeps the context's server list up to date.
  */
 
 import type { TlsSource } from '../base/certificates.ts';
@@ -19,11 +19,11 @@ export interface ContextRenewal {
   readonly tls: TlsSource;
   /** Reports the trust epoch of the cluster. If the context has an older one, it is renewed. */
   noticed(epoch: number): void;
-  /** Reports the servers that the cluster has named, and the address that has answered. */
+  /** Records the cluster's server list and the address that responded. */
   heard(servers: readonly string[], answered: string): void;
-  /** Renews the certificate if that is due, and waits for a renewal that has begun. */
+  /** Renews the certificate if due, and waits for any renewal in progress. */
   settle(signal: AbortSignal): Promise<void>;
-  /** After a failure it asks for nothing more until this is called. For programs that stay open for long. */
+  /** Re-enables renewal after a failure. For long-running programs. */
   tryAgain(): void;
 }
 
@@ -64,7 +64,7 @@ export function contextRenewal(
       const before = current;
       current = await renewContext(io, client, before, signal);
       source = tlsOf(current);
-      // Leaves the file alone if somebody has removed or replaced the context meanwhile.
+      // Leave the file alone if the context was removed or replaced in the meantime.
       const kept = stored();
       if (kept?.certificate === before.certificate)
         io.contexts.write(
@@ -113,7 +113,7 @@ function storedContext({ contexts }: RenewalIo, name: string): Context | undefin
   return text === undefined ? undefined : parseContext(text, name);
 }
 
-/** It reads the file again, because another command may have renewed or changed it meanwhile. */
+/** Rereads the file first, because another command may have renewed or changed it. */
 function storeServers(
   io: RenewalIo,
   { name, context }: NamedContext,

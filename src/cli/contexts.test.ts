@@ -5,7 +5,7 @@ import type { ContextFiles } from './io.ts';
 const contexts = { current: 'runner', read: () => undefined, list: () => [] } as unknown as ContextFiles;
 
 test.each(['', '\n'])(
-  "an empty variable %j is refused, and does not fall back to the runner's context",
+  "rejects the empty variable %j instead of falling back to the runner's context",
   async (data) => {
     await expect(chosenContext({}, { env: { [contextVariable]: data }, contexts })).rejects.toMatchObject({
       code: 'InvalidConfig',
@@ -14,12 +14,12 @@ test.each(['', '\n'])(
   },
 );
 
-test('a context that is named counts in spite of an empty variable', async () => {
+test('an explicit context takes precedence over an empty variable', async () => {
   const chosen = chosenContext({ context: 'prod' }, { env: { [contextVariable]: '' }, contexts });
   await expect(chosen).rejects.toMatchObject({ message: 'context prod not found' });
 });
 
-test('a line that was cut off asks for the whole line', async () => {
+test('a truncated value gets a hint to provide the full line', async () => {
   const chosen = chosenContext({}, { env: { [contextVariable]: btoa('{"servers":[') }, contexts });
   await expect(chosen).rejects.toMatchObject({ hint: expect.stringContaining('the full line') });
 });

@@ -1,6 +1,6 @@
 /**
- * Finds the context that a command uses. The code that checks its content is loaded only if there is one, so that a
- * command on the local socket starts fast.
+ * Selects a command's context. Validation code is loaded only if there is one, so that commands on the local socket
+ * start quickly.
  */
 
 import type { TlsSource } from '../base/certificates.ts';
@@ -8,12 +8,12 @@ import type { Context, NamedContext } from './core/context.ts';
 import type { GlobalFlags } from './flags.ts';
 import type { Io } from './io.ts';
 
-/** It holds a whole context, and is also the name of that. */
+/** The environment variable that holds an entire context. Also used as that context's name. */
 export const contextVariable = 'SKEP_CONTEXT_DATA';
 
 /**
- * The context of the flag, else of the variables, else of `skep ctx use`. Undefined: none, so the command uses the
- * local socket. Throws as loadContext does.
+ * Selects the context from the flag, the environment, or `skep ctx use`, in that order. Returns undefined if there is
+ * none, in which case the local socket is used. Throws like `loadContext`.
  */
 export async function chosenContext(
   flags: Pick<GlobalFlags, 'context'>,

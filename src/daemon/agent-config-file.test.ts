@@ -24,13 +24,13 @@ function refusal(yaml: string, flags = {}): string {
   throw new Error('the configuration was accepted');
 }
 
-it('reads the file and lets flags win, setting by setting', () => {
+it('reads the file and lets flags override individual settings', () => {
   writeFileSync(file, 'name: host-a\ncell:\n  zone: rack-1\n  containers: 10\n');
   const config = loadAgentConfig(file, { cell: { zone: 'rack-2' } });
   expect(config).toMatchObject({ name: 'host-a', cell: { zone: 'rack-2', containers: 10 } });
 });
 
-it('names file, line, field, reason and the value', () => {
+it('reports the file, line, field, reason and value', () => {
   expect(refusal('name: host-a\nports:\n  api: 70000\n')).toBe(
     `${file}:3: ports.api: must be between 1 and 65535 (got 70000)`,
   );
@@ -42,13 +42,13 @@ it('finds the line of an unknown setting', () => {
   );
 });
 
-it('says when the wrong value came from a flag', () => {
+it('attributes an invalid value to a flag', () => {
   expect(refusal('name: host-a\n', { address: 'here' })).toMatch(
     /^flag: address: must be an IPv4 or IPv6 address/,
   );
 });
 
-it('says where YAML is broken', () => {
+it('reports the position of a YAML syntax error', () => {
   expect(refusal('name: host-a\njoin: [1\ncell: {}\n')).toMatch(
     new RegExp(`^${file}:[23]:\\d+: invalid YAML`),
   );
@@ -58,8 +58,8 @@ it.each([
   ['name: host-a\ncell:\u00a0{}\nzone: a\n', ':2: This line contains a non-breaking space'],
   ['cell:\n\u00a0\u00a0zone: a\n', ':2: This line contains a non-breaking space'],
   ['```yaml\nname: host-a\n```\n', ':1: The file contains Markdown code fences'],
-])('names what was pasted into %j', (text, said) => expect(refusal(text)).toContain(said));
+])('detects copy-and-paste artifacts in %j', (text, said) => expect(refusal(text)).toContain(said));
 
-it('says when the named file is missing', () => {
+it('reports a missing config file', () => {
   expect(() => loadAgentConfig(join(folder, 'none.yaml'), {})).toThrow(/none\.yaml: cannot be read: ENOENT/);
 });

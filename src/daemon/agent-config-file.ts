@@ -1,4 +1,4 @@
-/** Reads an agent's YAML file and puts the flags over it. An error names the file, the line and the field. */
+/** Reads an agent's YAML file and applies flag overrides. Errors include the file, line and field. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
@@ -16,7 +16,7 @@ import { withClusterOverrides } from './serving-file.ts';
 
 export const defaultConfigPath = '/etc/skep/agent.yaml';
 
-/** The settings that flags give, as nested plain objects. */
+/** Settings from command-line flags, as nested plain objects. */
 export type ConfigOverrides = { readonly [name: string]: unknown };
 
 /**
@@ -28,7 +28,7 @@ export function readAgentConfig(path: string | undefined, flags: ConfigOverrides
   const source = readSource(file, path !== undefined);
   const lines = new LineCounter();
   const document = parseDocument(source, { lineCounter: lines, prettyErrors: false, uniqueKeys: true });
-  // A pasted character explains the mistakes that follow from it. In valid settings it is meant.
+  // A copy-and-paste artifact may explain the error. In a valid file, it is assumed to be intentional.
   const refusal = (text: string, more?: ConstructorParameters<typeof SkepError>[2]): SkepError => {
     const pasted = pastedIn(source);
     return new SkepError(
@@ -47,7 +47,7 @@ export function readAgentConfig(path: string | undefined, flags: ConfigOverrides
     throw refusal(`${file}:1: expected settings such as "name: host-a"`);
   }
   const given = merge(content as ConfigOverrides, flags);
-  // The settings of the host are about root's agent, whoever reads them.
+  // The system-wide config describes root's agent, so per-user default paths do not apply.
   const places =
     file === defaultConfigPath && source !== '' ? {} : userPlaces(defaultName(), given['dataDir']);
   const merged = merge({ name: defaultName(), ...places }, given);
@@ -62,11 +62,11 @@ export function readAgentConfig(path: string | undefined, flags: ConfigOverrides
   });
 }
 
-/** The settings, with what the cluster has told this host since. */
+/** Loads the settings, including overrides from the cluster. */
 export const loadAgentConfig = (path: string | undefined, flags: ConfigOverrides): AgentConfig =>
   inMesh(withClusterOverrides(readAgentConfig(path, flags)));
 
-/** The same with the flags of the agent's last start. A user who is not root often has no file at all. */
+/** Like `loadAgentConfig`, with the flags from the agent's last start. Non-root users often have no config file. */
 export function loadStartedConfig(path: string | undefined): AgentConfig {
   const written = loadAgentConfig(path, {});
   try {
@@ -81,9 +81,10 @@ export function loadStartedConfig(path: string | undefined): AgentConfig {
 }
 
 /**
- * The settings for a command that changes the store of this host. The defaults alone would make a server of any laptop.
- * @param steps what to do in place of that
- * @throws SkepError `InvalidRequest` unless an agent is installed here, has run here, or is named by a flag
+ * Loads the settings for a command that modifies this host's store. The defaults alone would turn any laptop into a
+ * server.
+ * @param steps what to do instead, for the error hint
+ * @throws SkepError `InvalidRequest` unless an agent is installed here, has run here or is specified by a flag
  */
 export function loadHostConfig(
   { config: path, dataDir }: { readonly config?: string; readonly dataDir?: string },
@@ -103,7 +104,7 @@ export function loadHostConfig(
 
 const flagsPath = (dataDir: string): string => join(dataDir, 'flags.json');
 
-/** The agent itself does not need the file, so it also starts on a full disk. */
+/** Saves the flags on a best-effort basis, so the agent still starts on a full disk. */
 export function keepStartFlags(dataDir: string, flags: ConfigOverrides, log: Log): void {
   try {
     writeDurablySync(flagsPath(dataDir), `${JSON.stringify(flags)}\n`);
@@ -165,7 +166,7 @@ function valueAt(from: unknown, path: readonly PropertyKey[]): unknown {
   return value;
 }
 
-/** The line of the field, or else of the nearest part around it that the file has. */
+/** Locates the field in the file, or else its nearest ancestor. */
 function inFile(path: readonly PropertyKey[], { file, document, lines }: Origin): string {
   for (let depth = path.length; depth > 0; depth--) {
     const offset = offsetOf(document, path.slice(0, depth));

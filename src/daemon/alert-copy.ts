@@ -1,4 +1,4 @@
-/** `pki/alerts.json`: a server's encrypted copy of the channels of alerts. */
+/** `pki/alerts.json`: a server's encrypted copy of the alert channels. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errnoOf } from '../base/core/errno.ts';

@@ -1,4 +1,4 @@
-/** The secrets in a backup file: what opens them, and how a restore gets their keys. */
+/** Finds the secrets in a backup file, and the keys that a restore needs to decrypt them. */
 
 import { SkepError } from '../base/core/errors.ts';
 import { idOfKey, keyIdIn, keyOfPassphrase, publicKeyOf } from '../base/node/sealing.ts';
@@ -14,7 +14,7 @@ export interface BackupSecrets {
   readonly values: readonly SealedValue[];
 }
 
-/** Undefined: the backup holds no encrypted value. */
+/** Returns undefined if the backup has no encrypted values. */
 export async function secretsIn(file: BackupFile): Promise<BackupSecrets | undefined> {
   if (file.trailer.counts['sealed'] === undefined) return undefined;
   let ring = noKeys;
@@ -28,13 +28,13 @@ export async function secretsIn(file: BackupFile): Promise<BackupSecrets | undef
   return { ring, values };
 }
 
-/** The names that the passphrase of the backup does not open: all of them, if it has none. */
+/** Returns the secrets that the backup's passphrase cannot decrypt, or all of them if it has no passphrase. */
 export function secretsNeedingServerKey({ ring, values }: BackupSecrets): string[] {
   const wrapped = ring.keys.filter(({ wraps }) => ring.passphrase && ring.passphrase.publicKey in wraps);
   return closedNames(values, new Set(wrapped.map(({ id }) => id)));
 }
 
-/** The private key of the passphrase. Throws unless it is the passphrase of this backup. */
+/** Derives the private key from the passphrase. Throws if the passphrase is wrong. */
 export function unlock({ ring: { passphrase: lock } }: BackupSecrets, passphrase: string): string {
   if (lock === undefined)
     throw new SkepError('InvalidRequest', 'this backup was created without a passphrase');
@@ -46,11 +46,11 @@ export function unlock({ ring: { passphrase: lock } }: BackupSecrets, passphrase
 }
 
 export interface SecretOptions {
-  /** Restore even if secrets cannot be opened. */
+  /** Restore even if secrets cannot be decrypted. */
   readonly withoutSecrets: boolean;
-  /** Called only if this host lacks a key. Undefined: nobody gives a passphrase. */
+  /** Called only if this host lacks a key. Returns undefined if no passphrase is provided. */
   passphrase(): Promise<string | undefined>;
-  /** Keys for the values, which another machine has opened with the passphrase. */
+  /** Encryption keys that another machine has already unlocked with the passphrase. */
   readonly keys?: readonly string[];
 }
 

@@ -14,7 +14,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-test('on a host that is a cell only, commands say so and where to ask', async () => {
+test('on a host that is not a server, commands explain that and point to a server', async () => {
   const server = join(folder, 'skep.sock');
   const input = { name: 'h4', dataDir: folder, socket: server, server: false, join: ['10.0.0.11:7400'] };
   const checked = checkAgentConfig(input);

@@ -1,6 +1,6 @@
 /**
- * On a host that is only a cell, answers on the local socket that the agent runs, and which servers to ask. Otherwise
- * every command there would say that the agent does not run.
+ * On a host that is not a server, responds on the local socket that the agent is running and which servers to use.
+ * Otherwise commands would report that the agent is down.
  */
 import { createServer, type Server } from 'node:http';
 import { messageOf, SkepError } from '../base/core/errors.ts';
@@ -9,7 +9,7 @@ import type { AgentContext } from './context.ts';
 import { readServers } from './serving-file.ts';
 
 export interface CellNotice {
-  /** If the socket cannot be opened, it only writes to the log: the cell works without it. */
+  /** Only logs a failure to open the socket, since the cell works without it. */
   open(): Promise<void>;
   /** Frees the socket for the API. */
   close(): Promise<void>;
@@ -18,7 +18,7 @@ export interface CellNotice {
 /** `skep doctor` recognises a healthy cell by this field of the error. */
 export const cellOnlyField = 'server';
 
-/** @param other the answer of a host that has no API for another reason */
+/** @param other the error to return if the host has no API for another reason */
 export function cellNotice(
   { config, log }: Pick<AgentContext, 'config' | 'log'>,
   other?: SkepError,

@@ -1,4 +1,4 @@
-/** Builds the cell of an agent on Docker, this host and WebSockets. */
+/** Wires an agent's cell to Docker, the host and WebSockets. */
 
 import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -77,7 +77,7 @@ const createEmulator: CreateEmulator = async (options) => {
 /** Only tests may omit a part. The exception is the network, which a host may not have. */
 type ProductionOptions = Required<Omit<CellOptions, keyof NonNullable<ReturnType<typeof hostRouter>>>>;
 
-/** Runs until the signal aborts; containers run on. */
+/** Runs until the signal aborts. Containers keep running afterwards. */
 export async function runCell(
   context: AgentContext & { readonly gate?: RouteGate | undefined },
   server: HostRole,
@@ -237,7 +237,7 @@ function stepsOf(dataDir: string, runtime: Runtime, options: Parameters<typeof d
   return stepHost({ directory: join(dataDir, 'steps'), runtime, clock: options.clock }, commands);
 }
 
-/** Whose the networks of containers are. */
+/** Returns the cluster and cell IDs that own this host's container networks. */
 function ownerOf(cell: Cell, cellId: string): { readonly clusterId: string; readonly cellId: string } {
   const { clusterId } = cell.status();
   if (clusterId !== undefined) return { clusterId, cellId };
@@ -247,7 +247,7 @@ function ownerOf(cell: Cell, cellId: string): { readonly clusterId: string; read
   );
 }
 
-/** The install.sh of the installed release, which lies beside the program. */
+/** Uses the installed release's install.sh, located next to the program. */
 function installerOf(dataDir: string, clock: AgentContext['clock']): Installer | undefined {
   const script = join(dirname(process.argv[1] ?? '/'), 'install.sh');
   // The npm package has an install.sh too, but no Node beside it.

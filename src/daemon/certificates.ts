@@ -1,6 +1,6 @@
 /**
- * Gets this host's certificates when its agent starts, and renews them. A host that founds a cluster makes them
- * itself. A host that joins gets them from a server.
+ * Obtains this host's certificates at startup and renews them. The host that creates a cluster issues its own, and
+ * joining hosts get theirs from a server.
  */
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -65,9 +65,9 @@ async function found(context: BaseContext, folder: PkiDirectory): Promise<HostCe
 }
 
 /**
- * After a long time off, the certificates may have expired. A server then signs those of its store itself, because
- * nothing starts without them. It does the same when it has a new address, which other members compare with them.
- * A cell starts with its expired certificate, and asks to return while it runs (renewal.ts).
+ * Certificates may expire during long downtime. A server reissues its etcd certificate itself, since nothing starts
+ * without it, and also after an address change, which other members verify. A cell starts with its expired certificate
+ * and requests readmission while running (renewal.ts).
  */
 async function resume(context: BaseContext, certificates: HostCertificates): Promise<HostCertificates> {
   const now = context.clock.now();
@@ -89,7 +89,7 @@ async function resume(context: BaseContext, certificates: HostCertificates): Pro
   return certificates;
 }
 
-/** Everybody who may write to an outside etcd may sign certificates. So a host with that access needs no token. */
+/** Write access to an external etcd already allows signing certificates, so such a host needs no token. */
 async function enrollWithExternalEtcd(
   context: BaseContext,
   folder: PkiDirectory,
@@ -97,7 +97,7 @@ async function enrollWithExternalEtcd(
 ): Promise<HostCertificates> {
   const { config, clock, log, rng } = context;
   const credentials = outsideCredentials(config, context);
-  // Loaded only here: a host that is only a cell does not need the client of etcd, which is several megabytes.
+  // Loaded lazily, because non-server hosts do not need the multi-megabyte etcd client.
   const { etcdBbs } = await import('../store/etcd/etcd-bbs.ts');
   const bbs = etcdBbs({ endpoints: config.etcdEndpoints, credentials, clock, log, rng });
   try {
@@ -137,8 +137,8 @@ export async function renewStore(
 }
 
 /**
- * Runs when the store of a server answers. The founder writes the CAs to the store, and every server keeps a
- * copy of the one that signs for the store. Throws `InvalidConfig` when the cluster was founded without TLS.
+ * Runs once the store is available. The first server writes the CAs to the store, and every server keeps a copy of the
+ * etcd CA. Throws `InvalidConfig` if the cluster was created without TLS.
  */
 export async function settleTrust(
   context: BaseContext,
@@ -166,8 +166,8 @@ export async function settleTrust(
 }
 
 /**
- * Renews a server's certificates. The server signs them itself, with the CAs in its store. Without a majority
- * it renews only the certificate of etcd.
+ * Renews a server's certificates, signing them with the CAs in its store. Without quorum, it renews only the etcd
+ * certificate.
  */
 export async function renewServer(
   context: BaseContext,

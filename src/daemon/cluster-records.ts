@@ -1,4 +1,4 @@
-/** Writes two records of a server to the store: the cluster's id, once, and the address of its API. */
+/** Writes the cluster ID (once) and this server's API address to the store. */
 
 import { backoffMs } from '../base/core/backoff.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
@@ -14,8 +14,8 @@ import type { BaseContext } from './context.ts';
 const clusterKey = `${root}cluster`;
 
 /**
- * Returns the cluster's id. The first server makes it up, or takes the one in its certificates. Waits for the store
- * as long as it takes.
+ * Returns the cluster ID. The first server generates it or takes it from its certificates. Waits for the store
+ * indefinitely.
  */
 export function agreeClusterId(
   bbs: Bbs,
@@ -37,7 +37,7 @@ export function agreeClusterId(
   });
 }
 
-/** Tells the cells the address of this server. */
+/** Publishes this server's address for the cells. */
 export function announceServer(
   bbs: Bbs,
   context: BaseContext,
@@ -74,7 +74,7 @@ export function announceServer(
   });
 }
 
-/** Tries until it works, because the store may have no majority for a long time. */
+/** Retries indefinitely, because the store may lack quorum for a long time. */
 export async function persist<T>(
   context: BaseContext,
   signal: AbortSignal,

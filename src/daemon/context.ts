@@ -7,7 +7,7 @@ import type { systemRng } from '../base/node/system-rng.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import type { HostCertificates } from './host-certificates.ts';
 
-/** What an agent has before it has its certificates. */
+/** The context available before the agent has its certificates. */
 export interface BaseContext {
   readonly config: AgentConfig;
   readonly log: Log;
@@ -22,10 +22,10 @@ export interface BaseContext {
 export interface AgentContext extends BaseContext {
   /** Undefined without TLS. */
   readonly certificates: HostCertificates | undefined;
-  /** Absent: the cluster has no mesh. */
+  /** Undefined if the cluster has no mesh. */
   readonly mesh?: {
     readonly range: string;
-    /** Calls the listener with the addresses of the other servers, each time that one of them names them. */
+    /** Calls the listener with the other servers' addresses whenever a server reports them. */
     onServers(listener: (servers: readonly string[]) => void): void;
   };
 }

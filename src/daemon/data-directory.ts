@@ -25,7 +25,7 @@ export function prepareDataDirectory(path: string): void {
     const probe = join(path, '.writable');
     writeFileSync(probe, '');
   } catch (error) {
-    // A full disk is no error in the settings. With `InvalidConfig`, nobody would start the agent again.
+    // A full disk is not a config error, and `InvalidConfig` would keep systemd from restarting the agent.
     const code = isShortage(error) ? 'Unavailable' : 'InvalidConfig';
     throw new SkepError(code, `cannot write to data directory ${path}: ${messageOf(error)}`, {
       field: 'dataDir',
@@ -38,8 +38,8 @@ export function prepareDataDirectory(path: string): void {
 }
 
 /**
- * The same when an agent starts. If it ran here before, it also starts with a full or read-only disk, because its
- * containers need their cell.
+ * Like `prepareDataDirectory`, but tolerates a full or read-only disk if the agent has run here before, because its
+ * containers still need managing.
  */
 export function openDataDirectory(path: string, log: Log): void {
   try {
@@ -78,7 +78,7 @@ export async function lockDataDirectory(path: string): Promise<Server> {
   try {
     writeFileSync(pidFile(path), `${process.pid}\n`);
   } catch (error) {
-    // The socket is the lock. The file only says who holds it.
+    // The socket is the lock, and the PID file is only informational.
     if (!isShortage(error)) throw error;
   }
   return server;
@@ -102,7 +102,7 @@ function readClusterFile(path: string): { clusterId?: unknown; isRestored?: unkn
   }
 }
 
-/** The id of the cluster that this host belongs to, so that the agent can answer before the store does. */
+/** Reads the locally saved cluster ID, so the agent can respond before the store is up. */
 export function readClusterId(path: string): string | undefined {
   const clusterId = readClusterFile(path)?.clusterId;
   return typeof clusterId === 'string' ? clusterId : undefined;
@@ -111,7 +111,7 @@ export function readClusterId(path: string): string | undefined {
 /** Whether a restore assigned the cluster ID. */
 export const hasRestoredClusterId = (path: string): boolean => readClusterFile(path)?.isRestored === true;
 
-/** Writes only a new id. */
+/** Writes the ID only if it changed. */
 export function writeClusterId(path: string, clusterId: string, origin?: { isRestored: true }): void {
   if (readClusterId(path) === clusterId) return;
   writeDurablySync(join(path, 'cluster.json'), `${JSON.stringify({ clusterId, ...origin })}\n`);

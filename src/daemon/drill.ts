@@ -1,4 +1,7 @@
-/** The store and the CAs of a drill. Neither cluster takes a certificate of the other. */
+/**
+ * Prepares the store and CAs for a recovery drill. The drill and the real cluster do not accept each other's
+ * certificates.
+ */
 import { randomName } from '../base/core/rng.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
@@ -23,7 +26,7 @@ async function recordsIn<K extends Kind>(file: BackupFile, kind: K): Promise<Rec
   return found;
 }
 
-/** It writes nothing. */
+/** Plans the drill without writing anything. */
 export async function planDrill(
   config: AgentConfig,
   file: BackupFile,

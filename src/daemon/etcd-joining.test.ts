@@ -8,7 +8,7 @@ import { seededRng } from '../base/core/rng.ts';
 import type { AgentContext } from './context.ts';
 import { prepareBootstrap, promoteToVoter } from './etcd-joining.ts';
 
-test('a member that answers late is asked again, and the agent goes on', async () => {
+test("retries when the etcd member's status times out", async () => {
   const clock = virtualClock();
   const { log, lines } = recordingLog();
   const context = { clock, log, rng: seededRng(1), config: { name: 'a' } } as unknown as AgentContext;
@@ -26,12 +26,12 @@ test('a member that answers late is asked again, and the agent goes on', async (
   expect(lines.map(({ event }) => event)).toEqual(Array(3).fill('server.store_unavailable'));
 });
 
-test('a server whose first try to join left no log asks the others again', async () => {
+test('contacts the other servers again if the first join left no WAL', async () => {
   const folder = mkdtempSync(`${tmpdir()}/skep-joining-`);
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const config = { name: 'a', join: ['127.0.0.1:1'] };
   const context = { clock: virtualClock(), rng: seededRng(1), config } as unknown as AgentContext;
-  // Only a question to the others notices this signal.
+  // The aborted signal only takes effect if the other servers are contacted.
   const begin = () =>
     prepareBootstrap(context, folder, 'https://a', AbortSignal.abort(new Error('it asked')));
   mkdirSync(`${folder}/data/member/snap`, { recursive: true });

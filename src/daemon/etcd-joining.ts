@@ -1,6 +1,6 @@
 /**
- * How a new server joins the etcd of the others. They add it as a member without a vote (`joinServer`). Its etcd copies
- * the data, and then the server asks for a vote until it has one (`promoteServer`).
+ * Joins a new server to the etcd cluster. It is added as a learner (`joinServer`), copies the data, and then requests
+ * promotion to voter until it succeeds (`promoteServer`).
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ export interface Bootstrap {
   readonly clusterToken: string;
 }
 
-/** How a new etcd begins. It reads this only while its directory is empty. */
+/** Returns etcd's bootstrap settings, which it uses only while its data directory is empty. */
 export async function prepareBootstrap(
   context: AgentContext,
   dataDir: string,
@@ -28,7 +28,7 @@ export async function prepareBootstrap(
 ): Promise<Bootstrap> {
   const { config, rng } = context;
   const alone = `${config.name}=${peerUrl}`;
-  // An etcd that could not reach the others leaves `member` without a log. It must be told about them again.
+  // An etcd that never reached its peers leaves `member` without a WAL, and must be bootstrapped again.
   const hasData = existsSync(
     join(etcdDataDirectory(dataDir), config.join.length > 0 ? 'member/wal' : 'member'),
   );
@@ -49,10 +49,7 @@ export async function prepareBootstrap(
   };
 }
 
-/**
- * Asks for a vote until this member has one. The servers refuse while it has not caught up, or when they are busy. So
- * it asks again.
- */
+/** Requests promotion until this member is a voter. The servers refuse while it is catching up or they are busy. */
 export async function promoteToVoter(
   context: AgentContext,
   status: () => Promise<{ readonly learner: boolean }>,
@@ -71,12 +68,12 @@ export async function promoteToVoter(
   if (wasLearner) context.log.info('server.promoted');
 }
 
-/** Servers join one by one, and each needs some seconds. So the first refusals are no warning. */
+/** Servers join one at a time and take a few seconds each, so the first rejections are not logged as warnings. */
 const patience = 10;
 
 type Client = ReturnType<typeof createClient>;
 
-/** Asks the servers in turn until one agrees. Gives up only on errors that a new try cannot cure. */
+/** Tries the servers in turn until one succeeds. Gives up only on a non-retryable error. */
 async function askServers<T>(
   context: AgentContext,
   what: string,

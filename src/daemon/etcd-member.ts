@@ -1,4 +1,4 @@
-/** Access to the store of a server: its own etcd, or an outside one. */
+/** Access to a server's store: its own etcd, or an external one. */
 
 import { join } from 'node:path';
 import { untilAborted } from '../base/clock.ts';
@@ -31,22 +31,22 @@ export interface StoreAccess {
   readonly pages: ReadPages;
   readonly election: Election;
   readonly members: Members | undefined;
-  /** The status of each member that answers, by member id; undefined with an outside etcd. */
+  /** The status of each responding member, by member ID. Undefined with an external etcd. */
   readonly memberStatuses:
     | ((options: AskingStatuses) => Promise<ReadonlyMap<string, MemberStatus>>)
     | undefined;
-  /** Why the store does not answer now; '' when it does. */
+  /** Returns why the store is unavailable, or '' if it is healthy. */
   health(): string;
 }
 
 export interface OwnMember {
   readonly store: StoreAccess;
-  /** Resolves when the store works and this server has a vote, however long that takes. */
+  /** Resolves once the store is up and this server is a voter. Has no timeout. */
   ready(signal: AbortSignal): Promise<void>;
   memberId(signal: AbortSignal): Promise<string>;
   /** Resolves with the reason when the cluster has removed this server. Rejects with the signal. */
   removed(signal: AbortSignal): Promise<string>;
-  /** Absent with an outside etcd, and without TLS. */
+  /** Undefined with an external etcd or without TLS. */
   readonly trust?: EtcdTrust | undefined;
   stop(): Promise<void>;
 }
@@ -136,7 +136,7 @@ async function ownMember(context: AgentContext, signal: AbortSignal): Promise<Ow
   };
 }
 
-/** After a restart, a member first reads its log. */
+/** Allows time for a restarted member to replay its log. */
 const restartDeadlineMs = 45_000;
 
 /** Lets trust-keeper.ts restart this server's etcd with other certificates. */

@@ -34,7 +34,7 @@ test('the minor version goes up only with a permit and by a tested step, and nev
   expect(await start(createRelease('3.4.23', 'c'))).toBe('3.5.16');
 });
 
-test('after going back, a server upgrades again only with a new permit', async () => {
+test('after a rollback, a server upgrades again only with a new permit', async () => {
   const release = createRelease('3.5.16', 'a');
   await start(release);
   copyFileSync(join(dataDir, 'etcd-program/etcd-3.4'), join(dataDir, 'etcd-program/etcd'));

@@ -1,7 +1,7 @@
 /**
- * Chooses the etcd program of a server. A release brings one, and it runs if it has the minor version that the server
- * had. Otherwise a copy of the earlier program runs, so neither an upgrade nor a rollback changes the format of the data.
- * The exception is a release from `skep upgrade --etcd-minor`, which carries a single-use permit.
+ * Selects a server's etcd binary. The release's binary is used if its minor version matches the previous one. Otherwise
+ * a saved copy of the previous binary runs, so upgrades and rollbacks never change the data format. The exception is a
+ * release from `skep upgrade --etcd-minor`, which carries a single-use permit.
  */
 import { createReadStream, existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
@@ -18,13 +18,13 @@ import { defaultEtcd } from './script-path.ts';
 
 export interface EtcdProgram {
   readonly binary: string;
-  /** The etcd that runs has another version, so it must restart. */
+  /** True if the running etcd has a different version and must be restarted. */
   readonly replacesRunning?: boolean;
 }
 
 const versionDeadlineMs = 60_000;
 
-/** Undefined: it does not run here. */
+/** Returns undefined if the binary cannot run on this host. */
 const versionOf = (program: string): Promise<string | undefined> =>
   runShortProgram(program, ['--version'], {
     env: { PATH: process.env['PATH'], ETCD_UNSUPPORTED_ARCH: process.arch },
@@ -37,13 +37,13 @@ const versionOf = (program: string): Promise<string | undefined> =>
 async function copy(from: string, to: string): Promise<void> {
   const made = await mkdir(dirname(to), { recursive: true, mode: 0o700 });
   await writeDurably(to, createReadStream(from), { mode: 0o700 }).catch(async (error: unknown) => {
-    // An empty directory has a meaning: see `forgetEtcdProgram`.
+    // Do not leave an empty directory, which is a marker; see `forgetEtcdProgram`.
     if (made !== undefined) await rm(made, { recursive: true });
     throw error;
   });
 }
 
-/** Releases up to 0.2.0 kept no copy. Their server ran the etcd of its release, or else that of the PATH. */
+/** Releases up to 0.2.0 saved no copy. They ran their bundled etcd, or else the one on the PATH. */
 function etcdOfReleaseBefore(offered: string): string | undefined {
   const own = realpathSync(dirname(offered));
   if (basename(dirname(own)) !== 'releases') return undefined;
@@ -60,7 +60,9 @@ function etcdOfReleaseBefore(offered: string): string | undefined {
 
 const spareOf = (dataDir: string): string => join(dataDir, 'etcd-program', 'etcd');
 
-/** Makes the next start use the etcd of the release. The remaining directory says that no earlier program counts. */
+/**
+ * Makes the next start use the release's etcd. The directory remains as a marker to ignore earlier releases' binaries.
+ */
 export async function forgetEtcdProgram(dataDir: string): Promise<void> {
   const spare = spareOf(dataDir);
   await rm(spare, { force: true });

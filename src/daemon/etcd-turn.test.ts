@@ -16,7 +16,7 @@ function world(answering: number) {
   return { bbs, clock, turn };
 }
 
-test('one server at a time; the next when that one is done, also when it failed', async () => {
+test('lets one server restart at a time, and releases the lock even after a failure', async () => {
   const { bbs, turn } = world(3);
   const done: string[] = [];
   await turn('a', async () => {
@@ -33,7 +33,7 @@ test('one server at a time; the next when that one is done, also when it failed'
   expect(done).toEqual(['a', 'c']);
 });
 
-test('a server that died in its turn holds up the others for a minute', async () => {
+test('a server that dies holding the lock blocks the others for a minute', async () => {
   const { clock, turn } = world(3);
   const hanging = turn('a', () => new Promise(() => undefined));
   hanging.catch(() => undefined);
@@ -43,7 +43,7 @@ test('a server that died in its turn holds up the others for a minute', async ()
   await turn('b', async () => undefined);
 });
 
-test('none is restarted while the others are no majority', async () => {
+test('does not restart etcd if that would lose quorum', async () => {
   const { turn } = world(2);
   await expect(turn('a', async () => undefined)).rejects.toThrow('2 of 3 members are responding');
 });

@@ -1,6 +1,6 @@
 /**
- * Restarts the etcd of one server at a time, so that the cluster keeps its majority. The turn is a record with a lease,
- * which ends by itself when its server dies.
+ * Restarts etcd on one server at a time to preserve quorum. The lock is a leased record, which expires if its server
+ * dies.
  */
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
@@ -8,7 +8,7 @@ import type { Bbs } from '../store/bbs.ts';
 import { etcdTurnKey } from '../store/core/keys.ts';
 import { mayRestart } from './core/etcd-trust.ts';
 
-/** How many members have a vote, and how many of them answer, this one included. */
+/** The number of voting members, and how many are responding, including this one. */
 export interface Voters {
   readonly all: number;
   readonly answering: number;
@@ -20,10 +20,10 @@ interface Turn {
   readonly log: Log;
 }
 
-/** Longer than a restart takes. If the server dies during its turn, the others wait no longer than this. */
+/** The lock's TTL. Longer than a restart, and the most that others wait if its holder dies. */
 const turnMs = 60_000;
 
-/** Throws `Busy` while another server has its turn, and `Unavailable` when too few others answer. */
+/** Throws `Busy` if another server holds the lock, and `Unavailable` if too few members are responding. */
 export async function runInTurn(
   { server, bbs, log }: Turn,
   voters: (signal: AbortSignal) => Promise<Voters>,
@@ -46,7 +46,7 @@ export async function runInTurn(
       throw new SkepError('Busy', 'etcd is currently restarting on another server');
     await work();
   } finally {
-    // If this fails, the lease ends the turn a minute later.
+    // If this fails, the lease expires within a minute.
     await bbs.revokeLease(leaseId, { signal }).catch((error: unknown) => {
       if (!signal.aborted) log.info('trust.turn_not_ended', { reason: messageOf(error) });
     });

@@ -1,6 +1,6 @@
 /**
- * Writes the brain's decisions to explain.jsonl in the data directory. `--explain` switches it on at the start and
- * SIGUSR2 at any time, so that nobody must restart a brain that does something odd to learn why.
+ * Writes the brain's decisions to explain.jsonl in the data directory. `--explain` enables it at startup and SIGUSR2
+ * toggles it, so odd behaviour can be diagnosed without a restart.
  */
 import { join } from 'node:path';
 import { type LineFile, lineFile } from '../base/node/line-file.ts';
@@ -10,15 +10,15 @@ import type { AgentContext } from './context.ts';
 export const explainFile = 'explain.jsonl';
 
 const fileMaxBytes = 16 * 2 ** 20;
-/** How much may wait to be written: the lines of two complete passes. */
+/** Write buffer limit, enough for two full passes. */
 const pendingMaxChars = 8 * 2 ** 20;
 
 export interface ExplainSwitch extends ExplainSink {
-  /** Writes the waiting lines and ignores the signal from then on. */
+  /** Flushes pending lines and removes the signal handler. */
   close(): Promise<void>;
 }
 
-/** A cell without a server has no brain. The signal then only writes a line to the log. */
+/** A host that is not a server has no brain, so the signal only logs a warning there. */
 export function explainSwitch({ config, log }: Pick<AgentContext, 'config' | 'log'>): ExplainSwitch {
   const path = join(config.dataDir, explainFile);
   const file: LineFile = lineFile({

@@ -1,4 +1,4 @@
-/** Builds the keeper of the firewall on packaging/firewall.sh and the servers' API. */
+/** Wires the firewall keeper to packaging/firewall.sh and the server API. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readJson } from '../base/core/read-json.ts';
@@ -19,7 +19,7 @@ import { readServers } from './serving-file.ts';
 /** ufw takes a third of a second for each rule. */
 const changeDeadlineMs = 10 * 60_000;
 
-/** The service of the agent may not write to /etc. A new route waits for this, also on a busy host. */
+/** Runs outside the agent's unit, which cannot write to /etc. New routes wait for it, so it gets a high CPU weight. */
 const outsideService = [
   'systemd-run',
   '--quiet',
@@ -29,7 +29,7 @@ const outsideService = [
   '/bin/sh',
 ];
 
-/** Undefined: the settings leave the firewall alone. */
+/** Returns undefined if firewall management is disabled. */
 export function startFirewall(context: AgentContext, signal: AbortSignal): FirewallKeeper | undefined {
   const { config, clock, certificates: tls, mesh } = context;
   if (!config.firewall) return undefined;

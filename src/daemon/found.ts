@@ -1,4 +1,4 @@
-/** Founds a cluster: makes its CAs, and certificates that a server signs for itself. */
+/** Creates a new cluster's CAs, and the certificates that a server issues to itself. */
 
 import { type ShownCertificate, validityFrom } from '../base/certificates.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -13,7 +13,7 @@ import type { BaseContext } from './context.ts';
 import { hostAddresses } from './host-certificates.ts';
 import type { HostPki, PkiDirectory } from './pki-files.ts';
 
-/** Makes two CAs. One signs only for the store, so that no other certificate opens it. */
+/** Creates two CAs. etcd has its own, so no other certificate grants access to the store. */
 export async function newCaSet(context: Pick<BaseContext, 'clock'>, clusterId: string): Promise<CaSet> {
   const now = context.clock.now();
   const validity = validityFrom(now, lifeMs.authority);
@@ -26,7 +26,7 @@ export async function newCaSet(context: Pick<BaseContext, 'clock'>, clusterId: s
   };
 }
 
-/** Keeps the CAs in the directory until the store has them. So the agent can continue after a crash. */
+/** Keeps the new CAs on disk until they are in the store, so the agent can resume after a crash. */
 export async function foundingCaSet(context: BaseContext, folder: PkiDirectory): Promise<CaSet> {
   const begun = folder.readFounding();
   if (begun !== undefined) return begun;
@@ -35,7 +35,7 @@ export async function foundingCaSet(context: BaseContext, folder: PkiDirectory):
   return authorities;
 }
 
-/** Makes new keys and certificates of a server, and the records about them. */
+/** Creates a server's keys and certificates, and their store records. */
 export async function selfSigned(context: Pick<BaseContext, 'config' | 'clock'>, authorities: CaSet) {
   const { config } = context;
   const [cluster, store] = [await x509Maker.request(config.name), await x509Maker.request(config.name)];
@@ -72,8 +72,8 @@ const newest = ({ cluster }: CaSet, certificate: string, key: string): ShownCert
 });
 
 /**
- * While the CAs are being replaced, a server also shows a certificate of the older one, because some clients
- * do not know the newer one yet.
+ * During a CA rotation, a server also presents a certificate from the old CA, for clients that do not trust the new one
+ * yet.
  */
 async function olderLeaf(
   { config, clock }: Pick<BaseContext, 'config' | 'clock'>,
@@ -93,7 +93,7 @@ async function olderLeaf(
   return { shown: { certificate, key, authority: other.cluster.certificate }, record };
 }
 
-/** Returns the CAs in the store. If it has none, it takes the given ones. */
+/** Returns the CAs in the store, first saving `offered` if there are none. */
 export async function agreeOnCaSet(
   bbs: Bbs,
   offered: CaSet | undefined,

@@ -10,7 +10,7 @@ export class HeldKeys {
   /** The keys that encrypt values, by id. */
   readonly keys = new Map<string, string>();
   readonly #directory: PkiDirectory;
-  /** The newest is last. The others still unwrap what old backups hold. */
+  /** This server's private keys, newest last. Older ones are kept to unwrap keys in old backups. */
   #own: SecretsKeyFile['own'];
 
   constructor(dataDir: string) {
@@ -20,7 +20,7 @@ export class HeldKeys {
     for (const key of file?.keys ?? []) this.keys.set(idOfKey(key), key);
   }
 
-  /** Takes the keys that are wrapped for these private keys. */
+  /** Unwraps and adds the keys that are wrapped for these private keys. */
   take(ring: Keyring, privateKeys = this.#own.map((own) => own.privateKey)): void {
     for (const { wraps } of ring.keys.filter(({ id }) => !this.keys.has(id))) {
       for (const privateKey of privateKeys) {
@@ -35,7 +35,7 @@ export class HeldKeys {
     return own && { publicKey: publicKeyOf(own.privateKey), epoch: own.epoch };
   }
 
-  /** Makes a new private key when one is due. It is on the disk before anybody learns its public key. */
+  /** Generates a new private key when due. It is saved to disk before its public key is published. */
   renew(trust: Trust | undefined): void {
     const has = this.#own.at(-1)?.epoch;
     const epoch = wantedEpoch(trust, has);

@@ -28,7 +28,7 @@ function contextOf(clock = virtualClock(systemClock.now())) {
   return { config: checked.config, clock, log: silentLog };
 }
 
-test('what etcd reads is made from one file, and all of it is for its owner alone', async () => {
+test("derives etcd's files from host.json, all with owner-only permissions", async () => {
   const context = contextOf();
   const folder = new PkiDirectory(dataDir);
   const { host } = await selfSigned(context, await testCaSet('c', context.clock.now()));
@@ -42,7 +42,7 @@ test('what etcd reads is made from one file, and all of it is for its owner alon
     expect(statSync(file).mode & 0o777).toBe(0o600);
 });
 
-test('certificates are due at two thirds of their life, and renewing tells who listens', async () => {
+test('certificates are due after two thirds of their lifetime, and renewal notifies listeners', async () => {
   const context = contextOf();
   const { clock } = context;
   const authorities = await testCaSet('c', clock.now());
@@ -66,7 +66,7 @@ test('certificates are due at two thirds of their life, and renewing tells who l
   expect(told).toBe(1);
 });
 
-test('a server that was off until everything had expired signs for its store without anybody', async () => {
+test('a server renews its expired etcd certificate without contacting other servers', async () => {
   const context = contextOf();
   const { clock } = context;
   const { host } = await selfSigned(context, await testCaSet('c', clock.now()));
@@ -78,7 +78,7 @@ test('a server that was off until everything had expired signs for its store wit
   expect(certificateFacts(held.host.store?.certificate ?? '').notAfter).toBeGreaterThan(clock.now());
 });
 
-test('a host that joined as a cell opens no store', async () => {
+test('a host that joined as a cell has no etcd credentials', async () => {
   const context = contextOf();
   const { host } = await selfSigned(context, await testCaSet('c', context.clock.now()));
   const { store: _store, storeAuthority: _authority, ...cell } = host;
@@ -86,7 +86,7 @@ test('a host that joined as a cell opens no store', async () => {
   expect(() => held.storeCredentials()).toThrow(/did not join as a server/);
 });
 
-test('a host that is no server any more is due for the certificate of a cell, after a restart too', async () => {
+test('a demoted server is due for a cell certificate, even after a restart', async () => {
   const context = contextOf();
   const { host } = await selfSigned(context, await testCaSet('c', context.clock.now()));
   const held = new HostCertificates(new PkiDirectory(dataDir), host);
@@ -98,7 +98,7 @@ test('a host that is no server any more is due for the certificate of a cell, af
   expect(again?.isDue(context.clock.now())).toBe(true);
 });
 
-test('what etcd is to refuse is a list in a file of its own name, which a renewal keeps', async () => {
+test("writes etcd's revocation list to a content-addressed file that survives renewal", async () => {
   const context = contextOf();
   const authorities = await testCaSet('c', context.clock.now());
   const { host } = await selfSigned(context, authorities);
@@ -118,7 +118,7 @@ test('what etcd is to refuse is a list in a file of its own name, which a renewa
   expect(held.refusedSerials).toEqual(['4FAB', '4FAC']);
 });
 
-test('while the authorities are changed a server signs with the new and shows the old as well', async () => {
+test('during a CA rotation, a server signs with the new CA and also presents a certificate from the old one', async () => {
   const context = contextOf();
   const now = context.clock.now();
   const [old, fresh] = [await testCaSet('c', now), await testCaSet('c', now)];
@@ -157,7 +157,7 @@ test('while the authorities are changed a server signs with the new and shows th
   expect(founded.storeFiles.caFile).not.toBe(both);
 });
 
-test('a request for certificates waits for a renewal, also behind one that fails, and has its new key', async () => {
+test('serializes certificate requests, even after a failure, so each sees the latest key', async () => {
   const context = contextOf();
   const caSet = await testCaSet('c', context.clock.now());
   const held = new HostCertificates(new PkiDirectory(dataDir), (await selfSigned(context, caSet)).host);

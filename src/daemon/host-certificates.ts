@@ -1,6 +1,6 @@
 /**
- * The certificates of this host while the agent runs. A renewal replaces them without a restart: listeners are told,
- * and new connections use the new ones.
+ * This host's certificates at runtime. Renewal replaces them without a restart: listeners are notified, and new
+ * connections use the new ones.
  */
 import { hash } from 'node:crypto';
 import { networkInterfaces } from 'node:os';
@@ -48,7 +48,7 @@ export class HostCertificates implements RenewedTls {
     return this.#host.trust ?? 0;
   }
 
-  /** Reports the trust epoch of the cluster. Certificates of an older epoch must be renewed, and this starts it. */
+  /** Sets the cluster's trust epoch, which triggers renewal of certificates from an older one. */
   want(epoch: number): void {
     if (epoch <= this.#wanted) return;
     this.#wanted = epoch;
@@ -64,7 +64,7 @@ export class HostCertificates implements RenewedTls {
     this.#confirmed = epoch;
   }
 
-  /** Aborts when a certificate must be renewed before its time. */
+  /** Aborts when a certificate needs early renewal. */
   get woken(): AbortSignal {
     if (this.#wake.signal.aborted) this.#wake = new AbortController();
     return this.#wake.signal;
@@ -75,7 +75,7 @@ export class HostCertificates implements RenewedTls {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Throws `InvalidConfig` on a host that joined as a cell, because it has none. */
+  /** Throws `InvalidConfig` on a host that joined as a cell, which has no etcd certificate. */
   readonly storeCredentials: StoreCredentials = () => {
     if (this.#store !== undefined) return this.#store;
     throw new SkepError(
@@ -92,7 +92,7 @@ export class HostCertificates implements RenewedTls {
     return this.#directory.storeFilesOf(this.#host);
   }
 
-  /** This host is no longer a server. It renews at once, to get the certificate of a cell. */
+  /** Drops the etcd certificate after a demotion, and triggers renewal to get a cell certificate. */
   forgetStore(): void {
     const { store: _store, storeAuthority: _authority, ...host } = this.#host;
     this.replace(host);
@@ -100,8 +100,8 @@ export class HostCertificates implements RenewedTls {
   }
 
   /**
-   * Runs a request for new certificates when the earlier ones have ended. The cluster knows this host by its newest key,
-   * and a renewal changes that key. `request` must have a deadline.
+   * Serializes certificate requests, because the cluster identifies this host by its latest key and renewal changes it.
+   * `request` must have a deadline.
    */
   requestInTurn(request: () => Promise<void>): Promise<void> {
     const result = this.#lastRequest.then(request);
@@ -109,7 +109,7 @@ export class HostCertificates implements RenewedTls {
     return result;
   }
 
-  /** Writes the certificates to the disk before it uses them. */
+  /** Saves the certificates to disk, then starts using them. */
   replace(given: HostPki): void {
     const { refused } = this.#host;
     const host = refused === undefined ? given : { refused, ...given };
@@ -120,7 +120,7 @@ export class HostCertificates implements RenewedTls {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Serials of certificates that this server's etcd must refuse. It learns new ones when it restarts. */
+  /** Serials that this server's etcd must reject. Additions take effect when it restarts. */
   get refusedSerials(): readonly string[] {
     return this.#host.refused?.serials ?? [];
   }
@@ -131,9 +131,8 @@ export class HostCertificates implements RenewedTls {
   }
 
   /**
-   * Whether to renew: two thirds of a certificate's life are over, its CA is being replaced, or this host is
-   * no longer a server but still has the certificate of one. This is decided from the files, so a restart forgets
-   * nothing.
+   * True if a certificate is past two thirds of its lifetime, its CA is being rotated, or a demoted host still has a
+   * server certificate. Based on the saved certificates, so it holds across restarts.
    */
   isDue(now: number): boolean {
     return (
@@ -150,7 +149,7 @@ export class HostCertificates implements RenewedTls {
     );
   }
 
-  /** The same for the certificate of etcd. */
+  /** True if the etcd certificate is past two thirds of its lifetime. */
   isStoreDue(now: number): boolean {
     const { store } = this.#host;
     if (store === undefined) return false;
@@ -163,7 +162,7 @@ export class HostCertificates implements RenewedTls {
     return Math.min(...this.#leaves().map(({ notAfter }) => notAfter));
   }
 
-  /** Whether the servers refuse this host's certificate because of its age. */
+  /** Whether this host's cluster certificate has expired. */
   hasExpired(now: number): boolean {
     return now >= certificateFacts(this.#host.cluster.certificate).notAfter;
   }
@@ -185,12 +184,12 @@ export class HostCertificates implements RenewedTls {
   }
 }
 
-/** How many addresses a certificate may name. */
+/** Maximum number of addresses in a certificate. */
 const addressesMax = 64;
 
 /**
- * All addresses of this host, for its certificates: the configured one, loopback, the others. etcd compares them with
- * the address that a connection comes from.
+ * Returns the configured, loopback and interface addresses for this host's certificates. etcd checks a connection's
+ * source address against them.
  */
 export function hostAddresses({ address }: Pick<AgentConfig, 'address'>): string[] {
   const others = Object.values(networkInterfaces()).flatMap((list) => list ?? []);

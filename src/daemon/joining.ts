@@ -1,6 +1,6 @@
 /**
- * The new host's side of joining: asks the servers for certificates, with a join token, and later renews them.
- * api/auth/joining.ts tells the protocol, and decides what is sent and what is kept.
+ * The joining host's side of the protocol: requests certificates with a join token, and renews them later.
+ * api/auth/joining.ts describes the protocol and defines what is sent and saved.
  */
 
 import { readFileSync } from 'node:fs';
@@ -25,7 +25,7 @@ import { type HostCertificates, hostAddresses } from './host-certificates.ts';
 import { joinedMesh, meshJoinRequest, outerApis } from './mesh/enter.ts';
 import { type HostPki, PkiDirectory } from './pki-files.ts';
 
-/** Asks the servers in turn until one answers. Throws only errors that a new try cannot cure. */
+/** Tries the servers in turn until one responds. Throws only non-retryable errors. */
 export async function joinCluster(
   context: BaseContext,
   folder: PkiDirectory,
@@ -33,7 +33,7 @@ export async function joinCluster(
 ): Promise<HostPki> {
   const { config, clock, log, rng } = context;
   const token = readToken(config.tokenFile);
-  // Stores the keys first. If the answer is lost, asking again with the same keys does not use up the token.
+  // Save the keys first. If the response is lost, retrying with the same keys does not use up the token.
   const keys = folder.readJoining() ?? (await newKeys(config.name));
   folder.writeJoining(keys);
   for (let tries = 1; ; tries++) {
@@ -55,8 +55,8 @@ export async function joinCluster(
 }
 
 /**
- * Gets a server's certificates for a host that already has those of a cell. Its old key proves that it is the same
- * host, so it may keep its name. Asks the servers in turn, and throws the last error.
+ * Gets server certificates for a host that joined as a cell. Its existing key proves its identity, so it keeps its
+ * name. Tries the servers in turn and throws the last error.
  */
 export async function joinAsServer(
   context: BaseContext,
@@ -106,7 +106,8 @@ async function askToJoin(
   const body = joinRequest(token, { role, name, addresses: hostAddresses(config), request }, storeRequest);
   const mesh = await meshJoinRequest(config);
   const answer = await client.call('join', { body: { ...body, ...(mesh && { mesh }) } }, { signal });
-  // Before the certificates: a host that has them never asks again. A cell that becomes a server has its place.
+  // Save the mesh address before the certificates, since a host with certificates never joins again. A promoted cell
+  // already has one.
   if (mesh !== undefined && new PkiDirectory(config.dataDir).readHost() === undefined)
     joinedMesh(config, answer.mesh);
   return joinedHost(answer, keys);
@@ -114,7 +115,7 @@ async function askToJoin(
 
 const tokenFileMaxChars = 4_096;
 
-/** Throws `InvalidConfig`. The error never repeats the content, which is secret. */
+/** Throws `InvalidConfig`. Errors never include the token. */
 function readToken(file: string | undefined): TokenText {
   const hint =
     "run 'skep token add --role cell' on a server, or use `--role server` to join as a server. Save the token to a file (mode 0600) and use --token-file FILE, or pipe it to --token-file -";
@@ -141,7 +142,7 @@ function readToken(file: string | undefined): TokenText {
   return parseToken(text.slice(0, tokenFileMaxChars));
 }
 
-/** Renews a cell's certificate. Any server signs a new key for a cell that shows its old certificate. */
+/** Renews a cell's certificate. Any server signs a new key for a cell that presents its current certificate. */
 export async function renewFromServers(
   { config, clock }: BaseContext,
   certificates: HostCertificates,
@@ -167,8 +168,8 @@ function keep(certificates: HostCertificates, { ca, certificate, trust }: Issued
 const returnDeadlineMs = 10_000;
 
 /**
- * Replaces an expired certificate by that of a cell. It asks one server after the other, in a mesh also outside the
- * tunnel, because this host's list of peers may be old. Throws the most telling error.
+ * Replaces an expired certificate with a cell certificate. Tries each server in turn, also outside the mesh tunnel,
+ * because the peer list may be stale. Throws the most informative error.
  */
 export async function returnToCluster(
   { config, clock, log }: BaseContext,
@@ -199,10 +200,7 @@ export async function returnToCluster(
   );
 }
 
-/**
- * Tells the servers the trust epoch of this cell's certificate. While the CAs are being replaced, the
- * cluster waits for that.
- */
+/** Reports the trust epoch of this cell's certificate. A CA rotation waits for this confirmation. */
 export async function confirmToServers(
   { clock }: Pick<BaseContext, 'clock'>,
   certificates: HostCertificates,

@@ -1,4 +1,4 @@
-/** Asks all etcd members of the cluster how they are. */
+/** Queries the status of all etcd members. */
 import { withDeadline } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { leaderKey } from '../store/core/keys.ts';
@@ -8,7 +8,7 @@ import type { AskingStatuses, MemberStatus, Members } from '../store/members.ts'
 import type { AgentContext } from './context.ts';
 
 export interface MemberStatuses {
-  /** Remembers the members, for a time when this server's own etcd does not answer. */
+  /** Caches the member list, in case the local etcd stops responding. */
   learn(signal: AbortSignal): Promise<void>;
   read(options: AskingStatuses): Promise<ReadonlyMap<string, MemberStatus>>;
   close(): void;
@@ -27,9 +27,9 @@ interface MemberAccess {
 }
 
 /**
- * Asks all members at once, and leaves out those that do not answer in time. If this server's own member does not
- * answer, it asks the members that it knew last.
- * @param own this server's own member; the caller closes it
+ * Queries all members in parallel and omits those that time out. If the local member is unresponsive, uses the last
+ * known member list.
+ * @param own this server's member, which the caller closes
  */
 export function memberStatuses(
   members: Members,
@@ -84,7 +84,7 @@ export function memberStatuses(
         const status = await withDeadline(clock, readDeadlineMs, signal, late, (inner) =>
           access.status.read(inner, maxAgeMs),
         );
-        // A learner has no vote, so it says nothing about the majority.
+        // A learner has no vote, so it does not affect quorum.
         if (!checksVotes || status.learner) return status;
         return { ...status, keepsUp: await keepsUp(access, signal) };
       };

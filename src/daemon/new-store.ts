@@ -49,18 +49,18 @@ async function repairCertificates(config: AgentConfig): Promise<HostCertificates
 export interface Adoption {
   /** Signed by the CAs of the backup. Absent without TLS. */
   readonly signed?: HostPki;
-  /** The host needs them, because its own certificates do not fit the backup. */
+  /** True if the host's current certificates do not match the backup. */
   readonly isNeeded?: boolean;
-  /** What to write to the store about that. */
+  /** The related records to write to the store. */
   readonly puts: readonly Put[];
   readonly note?: TrustNote | undefined;
-  /** Absent: the store gets all records of the backup. */
+  /** Filters or rewrites records. By default, all of the backup's records are restored. */
   readonly admit?: (put: Put) => Put | undefined;
 }
 
 /**
- * Says what makes this host a server of the cluster in the backup. It writes nothing.
- * @param recoveredAt present when the hosts are new
+ * Plans how this host becomes a server of the backup's cluster, without writing anything.
+ * @param recoveredAt set when restoring onto new hosts
  */
 export async function planAdoption(
   config: AgentConfig,
@@ -85,7 +85,7 @@ export async function planAdoption(
   return { signed, isNeeded, puts: isNeeded ? [...newer, ...puts] : newer, note };
 }
 
-/** The old servers must not open the new store. The CA of the API stays, because it has signed the certificates of the users. */
+/** Replaces the etcd CA to lock out the old servers. The API CA is kept, because it signed the users' certificates. */
 async function withNewStoreCa(config: AgentConfig, saved: CaSet): Promise<Adoption> {
   const context = { config, clock: systemClock };
   const { store } = await newCaSet(context, saved.clusterId);
@@ -175,7 +175,7 @@ export async function withEtcd<T>(
   }
 }
 
-/** For an error after the first change: it keeps its code and its hint, and says in which state the host is. */
+/** Wraps an error that occurred partway through. Keeps its code and hint, and adds the state the host was left in. */
 export function unfinished(cause: unknown, state: string, next: string): SkepError {
   const known = cause instanceof SkepError ? cause : undefined;
   const hint = `${known?.hint ?? 'fix the cause'}. ${next}`;

@@ -1,4 +1,4 @@
-/** An agent that is not root. */
+/** Support for running the agent as a non-root user. */
 
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -8,13 +8,13 @@ import { isLoopback } from '../model/address.ts';
 
 const isRoot = (): boolean => (process.getuid?.() ?? 0) === 0;
 
-/** A cluster on loopback is only for trying Skep, so it takes all work there. */
+/** False on loopback: such a cluster is only for trying out Skep, so it accepts all workloads. */
 export const isOrdinaryUser = ({ address }: { readonly address: string }): boolean =>
   !isRoot() && !isLoopback(address);
 
 /**
- * The default places of a user who may not write to /var/lib and /run. Hosts may share a home directory, so each has its own
- * directory there.
+ * Default paths for a user who cannot write to /var/lib and /run. They include the hostname, since hosts may share a
+ * home directory.
  */
 export function userPlaces(
   hostname: string,

@@ -1,6 +1,6 @@
 /**
- * The certificates for an outside etcd, from the files in the settings. Skep reads the files again when they change,
- * so the operator can renew them without a restart.
+ * Loads the certificates for an external etcd from the configured files. They are reloaded on change, so renewal needs
+ * no restart.
  */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
@@ -10,12 +10,15 @@ import type { Log } from '../base/log.ts';
 import type { StoreCredentials, StoreMaterial } from '../store/etcd/grpc.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 
-/** How often to look at the files at most, because every call to etcd asks for them. */
+/** Minimum interval between file checks, since every etcd call requests the credentials. */
 const lookEveryMs = 30_000;
 
 type EtcdTlsSettings = NonNullable<AgentConfig['etcdTls']>;
 
-/** Undefined over plain HTTP. @throws SkepError `InvalidConfig` for a file that cannot be used now */
+/**
+ * Returns undefined for plain HTTP.
+ * @throws SkepError `InvalidConfig` if a file is unusable
+ */
 export function outsideCredentials(
   { etcdTls }: Pick<AgentConfig, 'etcdTls'>,
   { clock, log }: { readonly clock: Clock; readonly log: Log },
@@ -35,8 +38,7 @@ export function outsideCredentials(
         log.info('store.credentials_reread', { files: filesOf(etcdTls) });
       }
     } catch (error) {
-      // The operator may just be replacing the files. The old certificates may still be valid, and we soon look
-      // again.
+      // The files may be in the middle of being replaced. Keep the old certificates and check again soon.
       log.warn('store.credentials_not_reread', { reason: messageOf(error) });
     }
     return material;

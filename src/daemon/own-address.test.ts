@@ -23,7 +23,7 @@ function host(more: Partial<AgentConfigInput>) {
   return { config: checked.config, clock: virtualClock(), log: { ...silentLog, warn: vi.fn() } };
 }
 
-test('a server without its address says so in its log and to commands, until it is stopped', async () => {
+test('a server reports its missing address in the log and to commands until it is stopped', async () => {
   const context = host({ address: absent });
   const stop = new AbortController();
   const waiting = untilOwnAddress(context, stop.signal);
@@ -37,7 +37,7 @@ test('a server without its address says so in its log and to commands, until it 
   await expect(waiting).rejects.toThrow('stopped');
 });
 
-test('it goes on when the address comes, and frees the socket for the API', async () => {
+test('continues once the address appears, and frees the socket for the API', async () => {
   const context = host({ address: absent });
   let isUp = false;
   const waiting = untilOwnAddress(context, new AbortController().signal, async () => isUp);

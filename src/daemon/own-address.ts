@@ -1,4 +1,4 @@
-/** A server listens on the address of its host. That of a VPN may come long after the agent has started. */
+/** Waits for a server's listen address. A VPN may assign it long after the agent starts. */
 
 import { once } from 'node:events';
 import { createServer, isIP } from 'node:net';
@@ -13,8 +13,8 @@ const lookEveryMs = 1_000;
 const looksPerWarning = 60;
 
 /**
- * Resolves when the host has its address. Until then the log and the local socket say what the agent waits for. It has no
- * deadline, because nothing would start an agent that gave up.
+ * Resolves once the host has its address, reporting the wait in the log and on the local socket. Has no timeout,
+ * because nothing would restart an agent that gave up.
  */
 export async function untilOwnAddress(
   context: Pick<BaseContext, 'config' | 'clock' | 'log'>,
@@ -41,13 +41,16 @@ export async function untilOwnAddress(
   log.info('agent.address_came', { address });
 }
 
-/** The address of a mesh is the agent's own business, and has its own problem. */
+/** Reports a missing host address. Mesh addresses are managed and reported separately. */
 export async function addressProblems({ address, mesh }: BaseContext['config']): Promise<HostProblem[]> {
   const isLost = mesh === undefined && isIP(address) !== 0 && !(await hasAddress(address));
   return isLost ? [{ code: 'network.address', reason: address }] : [];
 }
 
-/** Only a try shows it: an IPv6 address is listed before it can be used. Other errors are left to the server. */
+/**
+ * Tests by binding, because an IPv6 address is listed before it is usable. Other errors are left for the server to
+ * report.
+ */
 async function hasAddress(host: string): Promise<boolean> {
   const server = createServer();
   try {

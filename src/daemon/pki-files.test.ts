@@ -21,7 +21,7 @@ async function founder() {
   return { start, folder: new PkiDirectory(dataDir), at: (name: string) => join(dataDir, 'pki', name) };
 }
 
-test.each(['store.pem', 'store-ca.pem'])('an agent that starts writes an empty %s again', async (name) => {
+test.each(['store.pem', 'store-ca.pem'])('rewrites an empty %s at startup', async (name) => {
   const { start, at } = await founder();
   const whole = readFileSync(at(name), 'utf8');
   writeFileSync(at(name), '');
@@ -29,13 +29,13 @@ test.each(['store.pem', 'store-ca.pem'])('an agent that starts writes an empty %
   expect(readFileSync(at(name), 'utf8')).toBe(whole);
 });
 
-test('the torn keys of a join count as missing', async () => {
+test('treats a torn joining.json as missing', async () => {
   const { folder, at } = await founder();
   writeFileSync(at('joining.json'), '{"ke');
   expect(folder.readJoining()).toBeUndefined();
 });
 
-test('a founder with a torn host.json founds no second cluster', async () => {
+test('does not create a second cluster if host.json is torn', async () => {
   const { start, at } = await founder();
   writeFileSync(at('host.json'), '');
   await expect(start()).rejects.toMatchObject({ hint: expect.stringContaining('troubleshooting.md') });

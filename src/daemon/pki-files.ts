@@ -1,7 +1,7 @@
 /**
- * The directory `pki/` with the host's certificates and keys, for its owner only. `host.json` holds everything, and the
- * files for etcd are made from it. `founding.json` holds new CAs until the store has them. `joining.json`
- * holds the keys of a host that still waits for an answer. `secrets-key.json` opens the secrets.
+ * The owner-only `pki/` directory. `host.json` holds the host's certificates and keys, from which etcd's files are
+ * derived. `founding.json` holds new CAs until they are in the store, `joining.json` the keys of a pending join, and
+ * `secrets-key.json` the keys that decrypt secrets.
  */
 
 import { createHash } from 'node:crypto';
@@ -21,17 +21,17 @@ export const hostPkiSchema = z.object({
   v: z.literal(1),
   clusterId: z.string(),
   cluster: pairSchema,
-  /** The trust epoch (model/auth.ts) of these certificates; absent: 0. */
+  /** The trust epoch (model/auth.ts) of these certificates. Defaults to 0. */
   trust: z.number().int().optional(),
-  /** Certificates that a server shows to clients which know only the older CA. */
+  /** Certificates that a server presents to clients that trust only the older CA. */
   shown: z.array(shownSchema).optional(),
   /** Only for servers with an etcd of their own. */
   store: pairSchema.optional(),
   /** Revoked certificates for etcd: their serials, and the signed list in base64. */
   refused: z.object({ serials: z.array(z.string()), list: z.string() }).optional(),
   /**
-   * The CA that signs for etcd. With it, servers can start even if their certificates have expired. It is no
-   * new risk here, because the data of etcd hold it too.
+   * The etcd CA, which lets a server start with expired certificates. Storing it here adds no risk, because etcd's data
+   * contains it too.
    */
   storeAuthority: caSchema.optional(),
 });
@@ -89,7 +89,7 @@ export class PkiDirectory {
     this.#write('host.json', `${JSON.stringify(host)}\n`);
   }
 
-  /** Writes only those that differ. So it also repairs one that is damaged or missing. */
+  /** Writes only the files that differ, which also repairs damaged or missing ones. */
   writeStoreFiles(host: HostPki): void {
     const { store, refused } = host;
     if (store === undefined) return;
@@ -112,7 +112,7 @@ export class PkiDirectory {
     this.#write('founding.json', `${JSON.stringify(authorities)}\n`);
   }
 
-  /** The host makes new keys in the place of a torn file. */
+  /** Returns undefined for a torn file, so the host generates new keys. */
   readJoining() {
     return this.#parse('joining.json', joiningSchema);
   }

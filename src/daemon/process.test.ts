@@ -4,7 +4,10 @@ import { expect, test } from 'vitest';
 
 const at = (path: string): string => new URL(path, import.meta.url).href;
 
-/** Runs it with the agent's policy: exit status 7 when it has lived on, and what it logged. */
+/**
+ * Runs `fault` under the agent's error handling. Returns the log and the exit status, which is 7 if the process
+ * survived.
+ */
 async function outcome(fault: string): Promise<{ code: number; logged: string }> {
   const program = `
     import { connect } from 'node:net';
@@ -31,19 +34,19 @@ test.each([
     "Promise.reject(Object.assign(new Error('x'), { code: 'EMFILE' }));",
     'EMFILE',
   ],
-])('the agent outlives %s', async (_what, fault, code) => {
+])('the agent survives %s', async (_what, fault, code) => {
   const seen = await outcome(fault);
   expect(seen.code).toBe(7);
   expect(seen.logged).toContain(`"code":"${code}"`);
 });
 
-test('a fault of the program ends the agent, and the log says where it was', async () => {
+test('a programming error exits the agent and logs its stack', async () => {
   const seen = await outcome('undefined.x;');
   expect(seen.code).toBe(1);
   expect(seen.logged).toMatch(/"reason":"Cannot read properties.*"stack":".*\[eval1\].*"agent.crashed"/);
 });
 
-test('a stop that hangs ends at its deadline, and the log says what was open', async () => {
+test('a hung shutdown exits at its deadline and logs the open handles', async () => {
   const seen = await outcome("exitWithin(0, 1, pinoLog('info'));");
   expect(seen.code).toBe(1);
   expect(seen.logged).toMatch(/"open":.*"Timeout".*"agent.exit_forced"/);

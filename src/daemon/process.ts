@@ -1,6 +1,4 @@
-/**
- * Keeps the agent's process alive on a busy host: its priority, errors that nobody caught, and stalls.
- */
+/** Keeps the agent running on a busy host: process priority, uncaught errors and stall detection. */
 
 import { writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
@@ -15,9 +13,9 @@ const niceness = -10;
 const oomScore = -900;
 
 /**
- * Raises the priority of the agent and of the etcd that it starts. A cell that has no time to send its heartbeat
- * counts as lost. Workloads do not inherit the priority, because the container engine starts them. All this needs
- * rights; without them the agent works as well as it can, and the log says so.
+ * Raises the priority of the agent and its etcd, because a cell too starved to send heartbeats is declared lost.
+ * Workloads do not inherit it, since the engine starts them. Without the required privileges, this only logs the
+ * failure.
  */
 export function raisePriority(log: Log): void {
   const attempts: [string, () => void][] = [
@@ -34,9 +32,8 @@ export function raisePriority(log: Log): void {
   }
 }
 
-// A failed system call that nobody caught (no descriptors, a full disk, a broken connection) does not harm the rest
-// of the agent: it is logged, and the agent lives on. Any other error is a fault in the program: the agent logs it
-// and ends, and its supervisor starts it again.
+// Logs uncaught system errors (out of descriptors, full disk, broken connection) and keeps running. Any other uncaught
+// error is a bug: the agent logs it and exits, and its supervisor restarts it.
 
 export function outliveSystemErrors(log: Log): void {
   process.on('uncaughtException', (error: unknown) => {
@@ -48,8 +45,8 @@ export function outliveSystemErrors(log: Log): void {
   });
 }
 
-// Logs when this process got no CPU time. For the cluster, a host that starves its agent looks like a lost host. The
-// log must show which it was.
+// Stall check interval. A CPU-starved agent looks like a lost host to the cluster, so stalls are logged to tell them
+// apart.
 
 const everyMs = 2_000;
 const warnAboveMs = 1_000;
@@ -74,8 +71,8 @@ function usedMs(): number {
 }
 
 /**
- * Ends the process if it still runs after this time, and logs what holds it. Node waits for every open socket, and gRPC
- * does not close one that still connects to a silent server. The kernel gives that up only after two minutes.
+ * Forces an exit after `ms` and logs the open handles. Node waits for open sockets, and gRPC does not close one that is
+ * still connecting, which the kernel only times out after two minutes.
  */
 export function exitWithin(ms: number, status: number, log: Log | undefined): void {
   const exit = (): void => {

@@ -1,7 +1,7 @@
 /**
- * `skep server recover`: makes this server the only one after most were lost for good. It keeps all its data, and
- * makes a copy first. The other servers must never start again with their old data, because they would be a second
- * cluster of the same name.
+ * `skep server recover`: makes this the only server after quorum is permanently lost. It keeps all its data, and makes
+ * a copy first. The other servers must never restart with their old data, or they would form a second cluster with the
+ * same name.
  */
 
 import { existsSync } from 'node:fs';
@@ -27,7 +27,7 @@ const minuteMs = 60_000;
 export interface RecoverRequest {
   readonly config: AgentConfig;
   readonly signal: AbortSignal;
-  /** Asks before anything changes; throws when the answer is no. */
+  /** Prompts before any change, and throws if the user declines. */
   confirm(): Promise<void>;
   say(line: string): void;
 }
@@ -40,7 +40,7 @@ export interface Recovery {
   readonly copiedTo: string;
 }
 
-/** @throws SkepError `InvalidRequest` where no server ever was, `ResourceConflict` while the agent runs */
+/** @throws SkepError `InvalidRequest` if this host was never a server, or `ResourceConflict` if the agent is running */
 export async function recover({ config, signal, confirm, say }: RecoverRequest): Promise<Recovery> {
   const lock = await holdServer(config, 'recover');
   try {
@@ -69,7 +69,7 @@ export async function recover({ config, signal, confirm, say }: RecoverRequest):
       clusterToken: randomName(systemRng),
       forceNewCluster: true,
     } as const;
-    // Its start, each request and its stop have deadlines of their own, and etcd must not be left running.
+    // No overall timeout: etcd's start, requests and stop each have their own, and it must not be left running.
     say('Starting etcd without the other servers ...');
     const told = await withEtcd(config, how, signal, (bbs) => settle(bbs, config, signal)).catch(
       (error: unknown) => {
@@ -83,7 +83,7 @@ export async function recover({ config, signal, confirm, say }: RecoverRequest):
   }
 }
 
-/** Each step says what it does, and fails when it takes too long. */
+/** Returns a function that announces a step and runs it with a timeout. */
 function stepper(signal: AbortSignal, say: RecoverRequest['say']) {
   return <T>(doing: string, deadlineMs: number, work: (signal: AbortSignal) => Promise<T>): Promise<T> => {
     say(`${doing.charAt(0).toUpperCase()}${doing.slice(1)} ...`);

@@ -7,7 +7,7 @@ import { systemClock } from '../base/node/system-clock.ts';
 import { readAgentConfig } from './agent-config-file.ts';
 import { askToReload, reloadOnSignal } from './reload.ts';
 
-/** This process is the agent. */
+/** The test process acts as the agent. */
 function agent() {
   const folder = mkdtempSync(join(tmpdir(), 'skep-reload-'));
   const file = join(folder, 'agent.yaml');
@@ -25,7 +25,7 @@ function agent() {
   return { settings, reload, first: load() };
 }
 
-test('it takes what containers may do, and tells the cell', async () => {
+test('applies permission changes and notifies the cell', async () => {
   const { settings, reload } = agent();
   const seen: unknown[] = [];
   settings.onChange(() => seen.push(settings.now().allowFolders));
@@ -35,7 +35,7 @@ test('it takes what containers may do, and tells the cell', async () => {
   expect(await reload(text)).toBe('No new settings were applied.');
 });
 
-test('it names what needs a restart each time, and takes the rest', async () => {
+test('applies what it can, and lists the settings that need a restart on every reload', async () => {
   const { settings, reload } = agent();
   const text = 'logLevel: debug\ncell: {allowFolders: [/new]}';
   await expect(reload(text)).rejects.toThrow(
@@ -45,7 +45,7 @@ test('it names what needs a restart each time, and takes the rest', async () => 
   await expect(reload(text)).rejects.toThrow('These settings require a restart: logLevel, cell.labels');
 });
 
-test('a file with an error changes nothing, also when only the agent sees it', async () => {
+test('an invalid file changes nothing, even if only the agent detects the error', async () => {
   const { settings, reload, first } = agent();
   const text = 'cell:\n  allowFolders: [/new]\n  allowCapabilities: [FLY]';
   const refusal = {

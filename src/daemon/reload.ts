@@ -1,6 +1,6 @@
 /**
- * SIGHUP makes an agent read its settings again. A signal has no answer, and a cell without a server has no API. So the
- * agent writes the outcome beside its socket, where `skep agent --reload` waits for it.
+ * Reloads the agent's settings on SIGHUP. Signals have no response and non-server hosts have no API, so the agent
+ * writes the outcome next to its socket, where `skep agent --reload` waits for it.
  */
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ const answerDeadlineMs = 30_000;
 const lookEveryMs = 50;
 
 const outcomeSchema = z.object({
-  /** Tells it from the outcome before. */
+  /** Distinguishes this outcome from the previous one. */
   id: z.string(),
   changed: z.array(z.string()),
   needRestart: z.array(z.string()),
@@ -65,7 +65,7 @@ export function reloadOnSignal(first: AgentConfig, load: () => AgentConfig, log:
   };
 }
 
-/** Undefined: there is none, or the agent is writing it. */
+/** Returns undefined if the file is missing or still being written. */
 function readOutcome(path: string): Outcome | undefined {
   try {
     return outcomeSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
@@ -79,7 +79,7 @@ const nothingChanged = (problem: string): SkepError =>
     hint: 'the agent is still using its previous configuration. Fix the file and reload again',
   });
 
-/** Returns what to tell the operator. Throws unless the whole file is in force afterwards. */
+/** Signals the agent to reload and returns a message for the operator. Throws unless all settings were applied. */
 export async function askToReload(pid: number, load: () => AgentConfig, clock: Clock): Promise<string> {
   let path: string;
   try {

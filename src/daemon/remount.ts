@@ -1,6 +1,6 @@
 /**
- * systemd gives an agent mounts of its own, as they are when it starts. If its disk is read-only then, it stays so for
- * this agent when the operator has mounted it for writing. Only the next agent can write.
+ * systemd gives the agent a private copy of the mounts at startup. A disk that was read-only then stays read-only for
+ * the agent, even after a remount, until the agent restarts.
  */
 import { realpathSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -12,7 +12,8 @@ import { type MountState, mountOf } from './core/mounts.ts';
 const lookMs = 2_000;
 
 /**
- * Resolves when only the next agent can write to the directory, and somebody will start one. Otherwise it never resolves.
+ * Resolves when a restart would make the data directory writable and a supervisor will perform it. Otherwise never
+ * resolves.
  */
 export async function untilRemounted(options: {
   readonly dataDir: string;
@@ -26,7 +27,7 @@ export async function untilRemounted(options: {
   const never = new Promise<never>(() => undefined);
   try {
     let state = await look();
-    // Where only this mount is read-only, somebody wants it so, and the next agent would find the same.
+    // If only this mount is read-only, that is intentional and a restart would not help.
     if (state?.isReadOnly !== true || !state.isDiskReadOnly) return await never;
     while (state?.isDiskReadOnly === true && (await pause(clock, lookMs, signal))) state = await look();
     if (signal.aborted || state?.isReadOnly !== true) return await never;

@@ -34,14 +34,14 @@ function bench(standing?: () => Promise<string | undefined>) {
   return it;
 }
 
-test('a server whose etcd serves asks nobody', async () => {
+test('does not contact other servers while etcd is running', async () => {
   const it = bench(async () => 'removed');
   await it.clock.advance(60_000);
   expect(it.asked).toBe(0);
   expect(it.outcome).toBeUndefined();
 });
 
-test("its own etcd's word is enough, and is heard at once", async () => {
+test('detects removal immediately from its own etcd', async () => {
   const it = bench();
   it.health = { ...waiting, isRemoved: true };
   it.end();
@@ -49,7 +49,7 @@ test("its own etcd's word is enough, and is heard at once", async () => {
   expect(it.outcome).toBe('removed by the cluster');
 });
 
-test('whom the others’ etcd refuses hears from their API that it was removed', async () => {
+test("learns of its removal from the other servers' API if their etcd rejects it", async () => {
   const others: { answer?: string } = {};
   const it = bench(async () => others.answer);
   it.health = waiting;
@@ -63,7 +63,7 @@ test('whom the others’ etcd refuses hears from their API that it was removed',
   expect(it.outcome).toBe('b is no longer a server');
 });
 
-test('servers that cannot be reached say nothing: it goes on as a server', async () => {
+test('remains a server while the others are unreachable', async () => {
   const it = bench(async () => {
     throw new SkepError('Unavailable', 'nobody answers');
   });

@@ -1,6 +1,6 @@
 /**
- * How a server learns that the cluster has removed it: from its own etcd, or from the API of another server once the
- * others refuse its certificate. Otherwise a host that was off at that time would wait for a majority for ever.
+ * Detects that this server was removed, either from its own etcd or, once its certificate is rejected, from another
+ * server's API. Otherwise a host that was offline during its removal would wait for quorum forever.
  */
 
 import { type Clock, pause, toNextBeat } from '../base/clock.ts';
@@ -18,19 +18,19 @@ import { readServers } from './serving-file.ts';
 export interface RemovalSigns {
   /** The state of this server's own etcd. */
   health(): EtcdHealth;
-  /** Resolves when nobody looks after that etcd any more: the cluster has removed it, or this server stops. */
+  /** Resolves when etcd is no longer supervised, because the member was removed or this server is stopping. */
   readonly ended: Promise<void>;
   /**
-   * Asks the other servers. Resolves with the reason when this host is no longer a server, else with undefined.
-   * Throws when none of them answers. Absent without TLS, because then etcd always reports it.
+   * Queries the other servers. Resolves with the reason if this host was removed, and throws if none respond. Undefined
+   * without TLS, where etcd always reports the removal.
    */
   readonly standing: ((signal: AbortSignal) => Promise<string | undefined>) | undefined;
 }
 
 const lookMs = 500;
-/** While etcd serves, there is nothing to ask the other servers. */
+/** Slower poll interval while etcd is running. */
 const servingLookMs = 2_000;
-/** After this long without a working etcd, it asks the other servers, again and again. */
+/** How often to query the other servers while etcd is not working. */
 export const askAfterMs = 5_000;
 
 /** Resolves with the reason when the cluster has removed this server. Rejects with the signal. */
@@ -69,10 +69,7 @@ export async function untilRemoved(
 
 const askDeadlineMs = 3_000;
 
-/**
- * Asks all other servers that this host knows, because one that was removed itself knows nothing. Undefined without
- * TLS.
- */
+/** Queries all known servers, since any one may itself have been removed. Returns undefined without TLS. */
 export function membershipChecker(context: AgentContext): RemovalSigns['standing'] {
   const { config, certificates, clock } = context;
   if (certificates === undefined) return undefined;
@@ -81,7 +78,7 @@ export function membershipChecker(context: AgentContext): RemovalSigns['standing
     const known = [...new Set([...readServers(config.dataDir), ...config.join])];
     const servers = known.filter((address) => address !== own);
     if (certificates.hasExpired(clock.now())) {
-      // They answer nothing else to such a certificate, and refuse this to a server.
+      // This is the only call allowed with an expired certificate, and it is denied to current servers.
       await certificates.requestInTurn(() => returnToCluster(context, certificates, servers, signal));
       return 'removed by the cluster while it was down';
     }
@@ -97,8 +94,8 @@ export function membershipChecker(context: AgentContext): RemovalSigns['standing
 }
 
 /**
- * A server that has lost its store has no etcd to tell it of its removal: the others just refuse to let it join.
- * Resolves with the reason if that is what the error means. Otherwise it throws the error.
+ * A removed server that lost its data has no etcd to report the removal, and only sees its join rejected. Returns the
+ * removal reason if that explains the error, and otherwise rethrows it.
  */
 export async function removalBehind(
   error: unknown,

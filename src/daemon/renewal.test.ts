@@ -16,7 +16,7 @@ function certificate(now: number) {
   };
 }
 
-test('is renewed at two thirds of its life, again and again', async () => {
+test('renews a certificate each time it reaches two thirds of its lifetime', async () => {
   const clock = virtualClock();
   const held = certificate(clock.now());
   const renewedAfterDays: number[] = [];
@@ -32,7 +32,7 @@ test('is renewed at two thirds of its life, again and again', async () => {
   await running;
 });
 
-test('what fails is tried again, and said with the time that is left', async () => {
+test('retries a failed renewal and logs the time left', async () => {
   const clock = virtualClock();
   const held = certificate(clock.now());
   const { log, lines } = recordingLog();

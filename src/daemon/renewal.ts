@@ -10,18 +10,18 @@ import type { HostRole } from './role.ts';
 
 const lookEveryMs = 10 * 60_000;
 const firstRetryMs = 2_000;
-/** With an expired certificate the host is out of the cluster, so it asks more often. */
+/** An expired certificate cuts the host off from the cluster, so retry more often. */
 const expiredRetryMs = 30_000;
 
 interface Renewable {
   isDue(now: number): boolean;
   /** In milliseconds since 1970. */
   readonly endsAt: number;
-  /** Aborts when a certificate must be renewed before its time. Each read may give a new signal. */
+  /** Aborts when a certificate needs early renewal. Each read may return a new signal. */
   readonly woken?: AbortSignal | undefined;
 }
 
-/** Runs until the signal aborts. After a failure it tries again with growing waits. */
+/** Runs until the signal aborts, retrying failures with backoff. */
 export async function keepRenewed(
   certificates: Renewable,
   renew: () => Promise<void>,

@@ -1,11 +1,11 @@
-/** An agent that was told of its restart ends only when its cell is known to stay; one that was not, at once. */
+/** After a restart notice, the agent exits only once its lease is extended. Otherwise it exits immediately. */
 import { afterEach, expect, it } from 'vitest';
 import { type RestartNotice, restartNotice } from './restart-notice.ts';
 
 let notice: RestartNotice | undefined;
 afterEach(() => notice?.close());
 
-/** A cell whose servers answer when told to, and the steps of what happens. */
+/** A fake cell whose lease extension is confirmed on demand, with a record of the steps taken. */
 function world(jobs = '') {
   const steps: string[] = [];
   const known = Promise.withResolvers<void>();
@@ -21,7 +21,7 @@ function world(jobs = '') {
   return { steps, known, ended };
 }
 
-it('ends when the servers know that the cell stays', async () => {
+it('exits once the servers have extended the lease', async () => {
   const { steps, known, ended } = world();
   process.emit('SIGURG', 'SIGURG');
   const ending = ended();
@@ -33,7 +33,7 @@ it('ends when the servers know that the cell stays', async () => {
   expect(steps).toEqual(['stay 90000', 'known', 'ended']);
 });
 
-it('heeds a notice that comes with the signal to end, after it', async () => {
+it('honours a notice that arrives just after the stop signal', async () => {
   const { steps, known, ended } = world();
   const ending = ended();
   process.emit('SIGURG', 'SIGURG');
@@ -42,7 +42,7 @@ it('heeds a notice that comes with the signal to end, after it', async () => {
   expect(steps).toEqual(['stay 90000', 'known', 'ended']);
 });
 
-it('ends at once when nobody told of a restart', async () => {
+it('exits immediately without a restart notice', async () => {
   const { steps, ended } = world();
   await ended();
   expect(steps).toEqual(['ended']);
@@ -58,7 +58,7 @@ it.each([
   expect(steps).toEqual(expected);
 });
 
-it('lets an agent end that has no cell, and one that is told no more', async () => {
+it('exits without a cell, and removes its signal handler on close', async () => {
   notice = restartNotice();
   process.emit('SIGURG', 'SIGURG');
   await notice.mayEnd();

@@ -1,7 +1,7 @@
 /**
- * install.sh sends SIGURG before it restarts this agent. The agent then makes its cell's lease longer, and ends only
- * when the servers know that. So a host that starts the next agent slowly loses no instance. It is a signal because a
- * cell without a server has no API. It is SIGURG because an older agent ignores that.
+ * install.sh sends SIGURG before restarting the agent, which then extends its cell's lease before exiting, so a slow
+ * restart loses no instances. It uses a signal because non-server hosts have no API, and SIGURG because older agents
+ * ignore it.
  */
 
 import { runShortProgram } from '../base/short-program.ts';
@@ -10,20 +10,20 @@ import { defaults } from '../model/defaults.ts';
 
 /** The part of a cell that this needs. */
 export interface StayingCell {
-  /** Resolves when the cell's lease is that long, or after a few seconds. Never rejects. */
+  /** Resolves once the lease is extended, or after a few seconds. Never rejects. */
   stayFor(ttlMs: number): Promise<void>;
   readonly failover?: { announceReboot(): Promise<void> } | undefined;
 }
 
 export interface RestartNotice {
-  /** Sets the cell whose lease becomes longer. */
+  /** Sets the cell whose lease to extend. */
   concerns(cell: StayingCell): void;
   /**
-   * Resolves when this agent may end: at once, unless a restart was announced. That counts even if it was announced
-   * in the same moment.
+   * Resolves when the agent may exit: immediately, unless a restart notice arrived before or together with the stop
+   * signal.
    */
   mayEnd(): Promise<void>;
-  /** The same as the signal, for an agent that ends by itself. Resolves when it may end. */
+  /** Like SIGURG, for a restart that the agent initiates. Resolves when it may exit. */
   announce(): Promise<void>;
   /** Ignores the signal from now on. */
   close(): void;
@@ -46,7 +46,7 @@ export function restartNotice(query = querySystemd): RestartNotice {
       cell = next;
     },
     async mayEnd() {
-      // If both signals wait for a busy process, the kernel delivers SIGTERM first.
+      // If both signals are pending, the kernel delivers SIGTERM first, so yield to let SIGURG arrive.
       await new Promise(setImmediate);
       // `systemctl restart` sends no notice.
       if (cell !== undefined && (await isRestarting())) heed();

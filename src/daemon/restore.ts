@@ -34,10 +34,12 @@ import { PkiDirectory } from './pki-files.ts';
 export interface RestoreRequest extends RestoreOptions, SecretOptions {
   readonly config: AgentConfig;
   readonly file: string;
-  /** Present when all hosts of the backup are lost. This host then keeps its own place in a mesh, or stays without one. */
+  /**
+   * Set when all of the backup's hosts are lost. This host then keeps its own mesh address, or stays without a mesh.
+   */
   readonly move?: Move;
   readonly signal: AbortSignal;
-  /** Asks after all checks and before anything changes; throws when the answer is no. */
+  /** Prompts after all checks and before any change. Throws if the user declines. */
   confirm(backup: VerifiedBackup, hasOldStore: boolean): Promise<void>;
   say(line: string): void;
 }
@@ -45,17 +47,18 @@ export interface RestoreRequest extends RestoreOptions, SecretOptions {
 export interface Restoration extends RestoredRecords {
   readonly backup: VerifiedBackup;
   readonly skipped: readonly { readonly key: string; readonly reason: string }[];
-  /** Secrets and logins that this host has no key for. */
+  /** Secrets and credentials that this host has no key for. */
   readonly unreadable: readonly string[];
-  /** The new place of the old store; undefined: there was none. */
+  /** Where the old store was moved, if there was one. */
   readonly movedTo: string | undefined;
   readonly restored: Restored;
   readonly trustNote: TrustNote | undefined;
 }
 
 /**
- * Replaces the store of this host by that of a backup. It checks, asks, builds the new store aside, and then switches.
- * @throws SkepError with the reason; nothing has changed then, unless it says so
+ * Replaces this host's store with a backup: validates, prompts, builds the new store in a staging directory and
+ * switches over.
+ * @throws SkepError with nothing changed, unless the message states otherwise
  */
 export async function restore(request: RestoreRequest): Promise<Restoration> {
   const { config, signal, say } = request;
@@ -83,7 +86,8 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
 
     try {
       keys?.held.save();
-      // Before the certificates, by which a second try knows that the place is that of this cluster.
+      // Do this before writing the certificates, which tell a retry that the saved mesh address belongs to this
+      // cluster.
       await place?.enter();
       if (certificates !== undefined) new PkiDirectory(config.dataDir).writeHost(certificates);
       const movedTo = await switchStores(folder, staging, restored.at);
@@ -100,7 +104,7 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
   }
 }
 
-/** Removes what an interrupted restore has left beside the store, and returns that directory. */
+/** Clears the staging directory left by an interrupted restore, and returns its path. */
 async function clearStaging(config: AgentConfig, folder: string): Promise<string> {
   const staging = `${folder}.restoring`;
   await endLeftEtcd(config, staging);
@@ -146,7 +150,7 @@ async function buildStore({ request, backup, staging, restored }: Building) {
   const pki = new PkiDirectory(staging);
   try {
     if (signed !== undefined) pki.writeHost(signed);
-    // The agent may run an older etcd than that of the release, and must be able to open the new store.
+    // Use the agent's etcd binary, which may be older than the release's and must be able to open the new store.
     const { binary } = await etcdProgram(config, silentLog);
     return await withEtcd({ ...config, dataDir: staging }, { ...how, binary }, signal, async (bbs) => {
       const server = config.name;
@@ -173,7 +177,7 @@ async function buildStore({ request, backup, staging, restored }: Building) {
   }
 }
 
-/** Returns a function that says every two seconds how many records are written. */
+/** Returns a callback that prints the restored record count every two seconds. */
 function reportProgress(request: RestoreRequest, { trailer }: VerifiedBackup): (records: number) => void {
   let reportedAt = systemClock.monotonic();
   return (records) => {

@@ -1,7 +1,6 @@
 /**
- * Decides whether this host is a server. A server starts with the agent, or when the leader asks this host to become
- * one. It ends when the cluster has removed it. The cell runs on through all of this. The data directory remembers the
- * state over restarts (serving-file.ts).
+ * Manages this host's server role. The server starts with the agent or on promotion by the leader, and stops when the
+ * cluster removes it. The cell keeps running throughout. The role is persisted in the data directory (serving-file.ts).
  */
 
 import { accessSync, constants, statfsSync } from 'node:fs';
@@ -20,18 +19,18 @@ import { PkiDirectory } from './pki-files.ts';
 import { defaultEtcd } from './script-path.ts';
 import { otherServers, readServers, readServing, writeServers, writeServing } from './serving-file.ts';
 
-/** How long to remember the result of these checks: each heartbeat asks, every two seconds. */
+/** How long to cache the capability checks, which every two-second heartbeat needs. */
 const capabilityKeptMs = 30_000;
 
 /** The server on this host: its API, its etcd, and its brain. */
 export interface RunningServer {
   /** Rejects when the server cannot continue; never resolves. */
   readonly failed: Promise<never>;
-  /** Resolves when the server has a vote and its API answers. */
+  /** Resolves once the server is a voter and its API is up. */
   readonly ready: Promise<void>;
   /** Resolves with the reason when the cluster has removed this server. */
   readonly removed: Promise<string>;
-  /** Gives up the lead, closes the API, and ends etcd, in this order. */
+  /** Resigns leadership, closes the API and stops etcd, in that order. */
   stop(): Promise<void>;
 }
 
@@ -41,11 +40,11 @@ export interface HostRole extends ServerRole {
   readonly failed: Promise<never>;
   /** Whether the server runs now. */
   readonly isRunning: boolean;
-  /** Gives up the lead, closes the API, and ends etcd. */
+  /** Resigns leadership, closes the API and stops etcd. */
   stop(): Promise<void>;
 }
 
-/** Loads and starts the server. A cell does not load it, and is half as large without it. */
+/** Loads and starts the server. Loading it lazily halves the footprint of a non-server agent. */
 export type StartServer = (context: AgentContext, signal: AbortSignal) => Promise<RunningServer>;
 
 export function hostRole(context: AgentContext, startServer: StartServer, signal: AbortSignal): HostRole {
@@ -60,14 +59,14 @@ class Role implements HostRole {
   readonly #startServer: StartServer;
   readonly #signal: AbortSignal;
   readonly failed: Promise<never>;
-  /** Answers on the API's socket while this host is no server. */
+  /** Responds on the API socket while this host is not a server. */
   readonly notice: CellNotice;
   #fail: (error: unknown) => void = () => undefined;
   #server: RunningServer | undefined;
-  /** True from the start, also while the program of the server is still loading. */
+  /** True as soon as startup begins, even while the server code is loading. */
   #isBegun = false;
   #ending: AbortController | undefined;
-  /** The work that watches the server, or ends it. */
+  /** The background task that supervises or stops the server. */
   #watching: Promise<void> = Promise.resolve();
   #isOrdered = false;
   #missing: { readonly reason: string | undefined; readonly at: number } | undefined;
@@ -80,7 +79,7 @@ class Role implements HostRole {
     this.failed = new Promise<never>((_, reject) => {
       this.#fail = reject;
     });
-    // Whoever waits for it sees the error. Without this line, Node would end the process when nobody waits.
+    // Avoid an unhandled rejection. Callers that await it still see the error.
     this.failed.catch(() => undefined);
   }
 
@@ -168,7 +167,7 @@ class Role implements HostRole {
     await this.#watch(this.#server, ending, trialSince);
   }
 
-  /** @param trialSince when the host was asked to become a server; undefined once it has been one */
+  /** @param trialSince when the promotion was requested, or undefined once it has completed */
   async #watch(
     handle: RunningServer,
     ending: AbortController,
@@ -186,7 +185,7 @@ class Role implements HostRole {
     }
   }
 
-  /** Throws the reason when the host did not become a server. */
+  /** Waits for the promotion to complete, and throws if it fails. */
   async #untilTried(handle: RunningServer, since: number): Promise<void> {
     const { clock, log } = this.#context;
     const leftMs = trialLeftMs(since, clock.now());
@@ -208,14 +207,14 @@ class Role implements HostRole {
     log.info('server.became_one', {});
   }
 
-  /** Makes this host only a cell again. If it runs no cell, nothing is left, and the agent ends. */
+  /** Demotes this host to a plain cell. If it runs no cell, the agent exits. */
   async #standDown(handle: RunningServer, ending: AbortController, reason: string): Promise<void> {
     const { config, certificates, clock, log } = this.#context;
     const forgetKeys = async (): Promise<void> => {
       for (const file of ['secrets-key.json', 'alerts.json'] as const)
         new PkiDirectory(config.dataDir).forget(file);
     };
-    // First, so that a crash cannot leave the keys on a host that is only a cell.
+    // Do this first, so a crash cannot leave the keys on a non-server host.
     await persist(this.#context, this.#signal, forgetKeys);
     if (!config.cell.enabled) throw noServerHere(config, reason);
     log.warn('server.stands_down', { reason });
@@ -233,7 +232,7 @@ class Role implements HostRole {
     log.info('server.stood_down', { aside });
   }
 
-  /** Waits while the disk is full, because the next start depends on this file. */
+  /** Retries while the disk is full, because the next start depends on this file. */
   #note(serving: { readonly serves: boolean; readonly reason: string }): Promise<void> {
     const { config, clock } = this.#context;
     return persist(this.#context, this.#signal, async () =>

@@ -9,7 +9,7 @@ const onLoopback = (services: boolean) =>
     new AbortController().signal,
   );
 
-test('the doctor warns that services need another address than 127.0.0.1, unless they are off', async () => {
+test('the doctor warns about a loopback address unless service networking is off', async () => {
   expect(await onLoopback(true)).toMatchObject([
     { id: 'network.address', verdict: 'warn', remedy: expect.stringContaining('--advertise-addr') },
   ]);

@@ -1,4 +1,4 @@
-/** Builds the router of a cell on nft, dnsmasq and the container engine. */
+/** Wires a cell's router to nft, dnsmasq and the container engine. */
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -44,7 +44,7 @@ import { scriptPath } from './script-path.ts';
 
 const unit = '/etc/systemd/system/skep-rules.service';
 
-/** The socket of a rootless engine belongs to its user. No rule of this host could lead to such containers. */
+/** Detects a rootless engine by its socket's owner. The host's rules cannot reach its containers. */
 function hasOwnEngine(config: AgentConfig): boolean {
   if (!isOrdinaryUser(config)) return false;
   const engine = findEngine(config.dockerHost);
@@ -62,7 +62,7 @@ interface HostNetwork {
   readonly mirrorPorts: MirrorPorts;
 }
 
-/** Undefined when this agent shall leave the kernel of its host alone. */
+/** Returns undefined if this agent must not manage the host's networking. */
 export function hostRouter(
   { config, clock, rng, log, gate }: BaseContext & Pick<HostProxyOptions, 'gate'>,
   places: RunningPlaces,
@@ -127,9 +127,8 @@ export function hostRouter(
 }
 
 /**
- * Checks names and addresses of services for `skep doctor`.
- * @param router that of the running agent. Undefined: another
- * process asks, and the rules of the last agent count
+ * Runs the service networking checks for `skep doctor`.
+ * @param router the running agent's router. Undefined in another process, which checks the last agent's rules
  */
 export async function networkDoctor(
   { address, cell, dataDir }: AgentConfig,

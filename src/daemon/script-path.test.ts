@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { defaultEtcd } from './script-path.ts';
 
-test('the etcd beside the program counts over that of the PATH', () => {
+test('prefers the bundled etcd over the one on the PATH', () => {
   const release = mkdtempSync(join(tmpdir(), 'skep-release-'));
   onTestFinished(() => rmSync(release, { recursive: true }));
   expect(defaultEtcd(join(release, 'skep.mjs'))).toBe('etcd');

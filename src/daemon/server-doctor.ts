@@ -39,8 +39,8 @@ import { networkDoctor } from './router.ts';
 import type { ServerVault } from './vault.ts';
 
 /**
- * The facts about the certificates in the data directory. Undefined without TLS, and before this host has joined. Throws
- * when the files cannot be read.
+ * Describes the certificates in the data directory. Returns undefined without TLS or before this host has joined, and
+ * throws if the files cannot be read.
  */
 function hostCertificateFacts(config: AgentConfig): HostCertificateFacts | undefined {
   if (config.insecure) return undefined;
@@ -77,7 +77,7 @@ function everyOne({ cluster, store, shown }: HostPki): CertificateFact[] {
   ];
 }
 
-/** Members of etcd compare the address that they dial with the certificate. Nobody else does. */
+/** Returns the address if the etcd certificate lacks it. Only etcd members verify addresses against certificates. */
 function missing({ store }: HostPki, address: string): string | undefined {
   if (store === undefined) return undefined;
   return new X509Certificate(store.certificate).checkIP(address) === undefined ? address : undefined;
@@ -99,7 +99,7 @@ interface ServerDoctorOptions {
   readonly vault: ServerVault;
 }
 
-/** Everybody who asks during a check gets the same answer, because a check writes to the disk. */
+/** Concurrent callers share one run, because the checks write to disk. */
 function onceAtATime<T>(look: () => Promise<T>): () => Promise<T> {
   let looking: Promise<T> | undefined;
   return async () => {
@@ -110,16 +110,14 @@ function onceAtATime<T>(look: () => Promise<T>): () => Promise<T> {
   };
 }
 
-/**
- * It ignores the signals of its callers, because another one may wait for the same answer. Every part has a deadline.
- */
+/** Ignores callers' abort signals, since they share one run. Each check has its own deadline. */
 export function serverDoctor(options: ServerDoctorOptions): () => Promise<Doctor> {
   return onceAtATime(() => examine(options, new AbortController().signal));
 }
 
 /**
- * The answer of a cell to a `doctor` stream.
- * @param router absent: the host has no service addresses
+ * Creates the handler for a cell's `doctor` stream.
+ * @param router undefined if the host has no service addresses
  */
 export function cellDoctor(
   { config, lacks }: Pick<AgentContext, 'config' | 'lacks'>,
@@ -173,7 +171,7 @@ async function examine(options: ServerDoctorOptions, signal: AbortSignal): Promi
   return { server: config.name, version, now: clock.now(), checks };
 }
 
-/** @param agentPid the process whose limits to check; undefined: this one */
+/** @param agentPid the process whose limits to check. Defaults to this process */
 export function probeThisHost(
   { dataDir, dockerHost, cell, address: own }: AgentConfig,
   agentPid: number | undefined,
@@ -199,12 +197,12 @@ export async function ownEtcdMetrics(config: AgentConfig, signal: AbortSignal): 
   const { address, ports } = config;
   const credentials = hostCertificates(config)?.storeCredentials;
   const clientUrl = `${credentials === undefined ? 'http' : 'https'}://${withPort(address, ports.etcdClient)}`;
-  // A host that is only a cell does not need the client of etcd, which is several megabytes.
+  // Loaded lazily, because non-server hosts do not need the multi-megabyte etcd client.
   const { probeEtcd } = await import('../store/etcd/etcd-probe.ts');
   return await probeEtcd({ clientUrl, credentials, clock: systemClock, signal });
 }
 
-/** Checks the etcd on this host. It may run on while the agent is down. */
+/** Checks this host's etcd, which may still be running while the agent is down. */
 export async function memberChecks(config: AgentConfig, signal: AbortSignal): Promise<Check[]> {
   try {
     return etcdChecks(await ownEtcdMetrics(config, signal), config.etcdBinary);
@@ -235,7 +233,7 @@ async function keptChecks({ context, backups }: ServerDoctorOptions): Promise<Ch
 
 async function vaultChecks({ vault, replica }: ServerDoctorOptions, signal: AbortSignal): Promise<Check[]> {
   const unknown = (reason: unknown): Check[] => [check('secrets.key', 'unknown', messageOf(reason))];
-  // Without a majority the doctor is needed most, so it must not wait for the store.
+  // Do not wait for the store, because the doctor is needed most when quorum is lost.
   return replica.staleReason ? unknown(replica.staleReason) : await vault.checks({ signal }).catch(unknown);
 }
 

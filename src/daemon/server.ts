@@ -1,7 +1,7 @@
 /**
- * The server part of an agent: its etcd (or an outside one), the replica, the API with the dispatcher, and the
- * candidate for leader. It starts in the background, so that a cell works while there is no majority. The API answers
- * as soon as the cluster's id is known, and says what is missing.
+ * The server part of an agent: etcd (local or external), the replica, the API and dispatcher, and leader election. It
+ * starts in the background, so the cell works without quorum. The API responds as soon as the cluster ID is known, and
+ * reports what is missing.
  */
 
 import { resticFileRepositories } from '../agent/host/restic-files.ts';
@@ -78,7 +78,7 @@ interface Candidacy {
   readonly context: ApiContext;
 }
 
-/** Starts in the background. The signal ends what the server waits for; `stop` does the rest. */
+/** Starts the server in the background. The signal cancels pending waits, and `stop` completes the shutdown. */
 export function startServer(context: ServerContext, signal: AbortSignal): RunningServer {
   return new Server(context, signal);
 }
@@ -112,7 +112,7 @@ class Server implements RunningServer {
     this.removed = new Promise((resolve) => {
       this.#beRemoved = resolve;
     });
-    // Whoever waits for it sees the error. Without this line, Node would end the process when nobody waits.
+    // Avoid an unhandled rejection. Callers that await it still see the error.
     this.failed.catch(() => undefined);
     this.#booting = this.#guard(this.#boot());
   }
@@ -126,7 +126,7 @@ class Server implements RunningServer {
     await this.#quorum?.stop();
   }
 
-  /** Background work ends silently when the signal aborts. If it fails before, the agent ends too. */
+  /** Makes a background failure fatal to the agent, unless the signal has already aborted. */
   async #guard(work: Promise<void>): Promise<void> {
     try {
       await work;
@@ -170,7 +170,7 @@ class Server implements RunningServer {
     this.#becomeReady();
   }
 
-  /** Writes to this host's disk, and waits as long as that is full. */
+  /** Retries a disk write for as long as the disk is full. */
   #persist(work: () => Promise<void>): Promise<void> {
     return persist(this.#context, this.#signal, work);
   }
@@ -231,14 +231,14 @@ class Server implements RunningServer {
   #keepVault(bbs: Bbs, replica: Replica): ServerVault {
     const { config, clock, rng, log } = this.#context;
     const vault = new ServerVault({ bbs, server: config.name, dataDir: config.dataDir });
-    // Before the server is ready, the store may still turn out to be that of another cluster.
+    // Wait until ready, since the store could still turn out to belong to another cluster.
     void this.#guard(
       this.ready.then(() => keepVault({ vault, bbs, replica, clock, rng, log }, this.#signal)),
     );
     return vault;
   }
 
-  /** Opens the API and becomes a candidate for leader, once. */
+  /** Opens the API and joins the leader election. Runs only once. */
   async #serve(store: StoreAccess, clusterId: string): Promise<void> {
     if (this.#listening) return;
     this.#listening = true;
@@ -260,7 +260,7 @@ class Server implements RunningServer {
       onPresence: (presence) => hosts.heard(presence),
     } satisfies Required<DispatcherOptions>);
     const { members, memberStatuses } = store;
-    // After the first snapshot, reads work without the store, and say how old they are.
+    // After the first snapshot, reads work without the store and report their staleness.
     const ready = (): string | undefined =>
       replica.staleReason === undefined ? store.health() || 'loading the cluster state' : undefined;
     const folder = `${config.socket}.proof`;

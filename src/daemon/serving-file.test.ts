@@ -26,12 +26,12 @@ const told = (more: Partial<AgentConfigInput>) => {
 const serves = (is: boolean) => writeServing(dataDir, { v: 1, serves: is, reason: 'a test', at: 1 });
 const joining = { join: ['127.0.0.1:7400'] };
 
-it('founds a cluster when it joins none, and else is a cell until it is told', () => {
+it('with server: auto, creates a cluster if join is empty, and otherwise starts as a cell', () => {
   expect(told({ server: 'auto' })).toMatchObject({ server: true, join: [] });
   expect(told({ server: 'auto', ...joining })).toMatchObject({ server: false });
 });
 
-it('is what it was told last, through a restart', () => {
+it('keeps its last assigned role across restarts', () => {
   serves(true);
   expect(told({ server: 'auto', ...joining }).server).toBe(true);
   serves(false);
@@ -39,12 +39,12 @@ it('is what it was told last, through a restart', () => {
   expect(told({ server: true }).server).toBe(false);
 });
 
-it('is no server where the settings say so, whatever it was told', () => {
+it('server: false overrides the assigned role', () => {
   serves(true);
   expect(told({ server: false, ...joining }).server).toBe(false);
 });
 
-it('asks the servers that it learnt of, and never itself: a founder that comes back founds no second cluster', () => {
+it('joins through discovered servers other than itself, so a returning first server creates no second cluster', () => {
   writeServers(dataDir, ['127.0.0.3:7400', '127.0.0.2:7400']);
   expect(told({ server: 'auto', ...joining }).join).toEqual(['127.0.0.1:7400', '127.0.0.3:7400']);
   expect(told({ server: true }).join).toEqual([]);
@@ -52,28 +52,25 @@ it('asks the servers that it learnt of, and never itself: a founder that comes b
   expect(told({ server: true }).join).toEqual(['127.0.0.3:7400']);
 });
 
-it.each(['', '{"v":1,"serv', '\0\0\0'])(
-  'takes a list of servers that a power cut left as %j for a missing one',
-  (left) => {
-    writeFileSync(join(dataDir, 'servers.json'), left);
-    expect(told({ server: 'auto', ...joining }).join).toEqual(joining.join);
-  },
-);
+it.each(['', '{"v":1,"serv', '\0\0\0'])('treats a torn servers.json containing %j as missing', (left) => {
+  writeFileSync(join(dataDir, 'servers.json'), left);
+  expect(told({ server: 'auto', ...joining }).join).toEqual(joining.join);
+});
 
-describe.each(['', '{"v":1,"serv', '\0\0\0'])('a serving.json that a power cut left as %j', (left) => {
+describe.each(['', '{"v":1,"serv', '\0\0\0'])('a torn serving.json containing %j', (left) => {
   beforeEach(() => writeFileSync(join(dataDir, 'serving.json'), left));
 
-  it("is that of a server when etcd's data is there, and is written again", () => {
+  it('is rewritten with the server role if etcd data exists', () => {
     mkdirSync(join(dataDir, 'etcd/data/member/wal'), { recursive: true });
     const config = told({ server: 'auto', ...joining });
     expect(config.server).toBe(true);
     repairServing(config, silentLog, 7);
     expect(readServing(dataDir)).toMatchObject({ serves: true, at: 7 });
-    // A trial that fails would move the data away.
+    // A failed trial promotion would move the data away.
     expect(readServing(dataDir)?.isTrial).toBeUndefined();
   });
 
-  it('lets no removed founder found a second cluster', () => {
+  it('does not let a removed first server create a second cluster', () => {
     mkdirSync(join(dataDir, 'etcd/data.left-1/member/wal'), { recursive: true });
     expect(() => repairServing(told({ server: true }), silentLog, 7)).toThrow('no servers are listed in');
     writeServers(dataDir, joining.join);

@@ -1,6 +1,6 @@
 /**
- * Files that remember what the cluster told this host: whether it is a server (`serving.json`), and the addresses of
- * the servers (`servers.json`), in case those in the settings are gone.
+ * Persists this host's assigned role (`serving.json`) and the known server addresses (`servers.json`), in case the
+ * configured servers are gone.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -17,9 +17,9 @@ import type { AgentConfig } from './core/agent-config.ts';
 const servingSchema = z.object({
   v: z.literal(1),
   serves: z.boolean(),
-  /** The host was asked to become a server, but has not been one yet. */
+  /** True while a promotion to server has not yet completed. */
   isTrial: z.boolean().optional(),
-  /** For people who read the file. */
+  /** Informational only. */
   reason: z.string(),
   at: z.number(),
 });
@@ -32,8 +32,8 @@ const servingPath = (dataDir: string): string => join(dataDir, 'serving.json');
 const serversPath = (dataDir: string): string => join(dataDir, 'servers.json');
 
 /**
- * A damaged file must not count as a missing one: a founder that the cluster has removed would found a second cluster.
- * etcd's data shows what it said, because a host moves that away when it stops being a server.
+ * A damaged file must not be treated as missing, or a removed first server would create a second cluster. The role is
+ * inferred from etcd's data, which a demoted host moves away.
  */
 export function readServing(dataDir: string): Serving | undefined {
   const path = servingPath(dataDir);
@@ -45,7 +45,7 @@ const restored = "the role file was corrupt, so this host's role was inferred fr
 export const hasStore = (dataDir: string): boolean =>
   existsSync(join(etcdDataDirectory(join(dataDir, 'etcd')), 'member/wal'));
 
-/** Writes a damaged file again. Throws `InvalidConfig` for a cell that knows no server. */
+/** Rewrites a damaged serving.json. Throws `InvalidConfig` for a cell with no known servers. */
 export function repairServing({ dataDir, server, join: given }: AgentConfig, log: Log, now: number): void {
   const serving = readServing(dataDir);
   if (serving?.at === 0 && serving.reason === restored) {
@@ -76,7 +76,7 @@ export function readServers(dataDir: string): readonly string[] {
   return read(serversPath(dataDir), serversSchema)?.servers ?? [];
 }
 
-/** The same without this host, which cannot join itself. */
+/** Like `readServers`, but excludes this host, which cannot join itself. */
 export function otherServers({ dataDir, address, ports }: AgentConfig): readonly string[] {
   const own = withPort(address, ports.api);
   return readServers(dataDir).filter((one) => one !== own);
@@ -92,7 +92,7 @@ export function rememberServers(dataDir: string, log: Log): (servers: readonly s
   return (servers) => {
     if (servers.length === 0 || servers.join() === known) return;
     known = servers.join();
-    // The cell must keep sending heartbeats while a busy disk takes its time.
+    // Write asynchronously, so a slow disk does not block heartbeats.
     const path = serversPath(dataDir);
     writeDurably(path, serversText(servers), { draft: `${path}.learnt` }).catch((error: unknown) => {
       known = '';
@@ -102,13 +102,13 @@ export function rememberServers(dataDir: string, log: Log): (servers: readonly s
 }
 
 /**
- * Adds to the settings what the cluster told this host. The operator decides with `server: false`. Learnt servers
- * come after those in the settings.
+ * Applies the saved role and server list to the settings. `server: false` always wins, and discovered servers come
+ * after configured ones.
  */
 export function withClusterOverrides(config: AgentConfig): AgentConfig {
   const serving = config.serverSetting === false ? undefined : readServing(config.dataDir);
   const learnt = otherServers(config);
-  // An empty list means that this host founds a cluster. That must stay so until the cluster has told it something.
+  // An empty `join` means that this host creates a cluster, so keep it empty until the cluster has assigned a role.
   const joins = config.join.length > 0 || serving !== undefined;
   return {
     ...config,

@@ -9,7 +9,7 @@ import { defaultConfigPath, keepStartFlags, loadHostConfig, loadStartedConfig } 
 const dataDir = mkdtempSync(join(tmpdir(), 'skep-flags-'));
 afterAll(() => rmSync(dataDir, { recursive: true }));
 
-test('the flags of the last start count over the settings, unless their file is damaged', () => {
+test("the last start's flags override the settings, unless flags.json is damaged", () => {
   const path = join(dataDir, 'agent.yaml');
   writeFileSync(path, `dataDir: ${dataDir}`);
   const plain = loadStartedConfig(path);
@@ -26,7 +26,7 @@ const hasAgent =
   existsSync(defaultConfigPath) || existsSync(join(loadStartedConfig(undefined).dataDir, 'flags.json'));
 
 test.skipIf(because(hasAgent ? 'this machine has an agent' : undefined))(
-  'a machine without an agent is a host only when a flag says so',
+  'requires a flag to treat a machine without an agent as a host',
   () => {
     expect(() => loadHostConfig({}, 'log in')).toThrow('no agent is installed on this machine');
     expect(loadHostConfig({ dataDir }, 'log in').dataDir).toBe(dataDir);

@@ -1,11 +1,9 @@
 /**
- * Keeps a server in step with the CAs of its cluster, and with the revoked certificates. It looks every two
- * seconds at what is due, in this order:
- *
- * 1. The cluster has a newer trust epoch than this server's certificates: renewal.ts renews them. The rest waits.
- * 2. Certificates were revoked, or the CAs have changed: etcd restarts with the new files, one server at a time.
- * 3. This server confirms that it uses the new epoch.
- * 4. When all hosts have confirmed it, any server begins the next phase (server/auth/core/rotation.ts).
+ * Keeps a server in sync with the cluster's CAs and revocations. Every two seconds it does the following, in order:
+ * 1. If the cluster's trust epoch is newer than its certificates, waits for renewal.ts to renew them.
+ * 2. If revocations or CAs changed, restarts etcd with the new files, one server at a time.
+ * 3. Confirms that it uses the new epoch.
+ * 4. Once all hosts have confirmed, starts the next phase, which any server may do (server/auth/core/rotation.ts).
  */
 
 import { type Clock, pause, toNextBeat } from '../base/clock.ts';
@@ -27,9 +25,9 @@ import type { HostCertificates } from './host-certificates.ts';
 
 /** This server's own etcd, and which certificates it trusts. */
 export interface EtcdTrust {
-  /** Whether it uses the certificates that this host trusts now. */
+  /** Whether etcd is running with the current CA and revocation files. */
   isCurrent(): boolean;
-  /** Resolves when it answers again. */
+  /** Resolves once etcd responds again. */
   restart(signal: AbortSignal): Promise<void>;
   readonly voters: (signal: AbortSignal) => Promise<Voters>;
 }
@@ -39,14 +37,14 @@ interface TrustKeeping {
   readonly certificates: HostCertificates;
   readonly bbs: Bbs;
   readonly replica: Replica;
-  /** Absent with an outside etcd, which its operator manages. */
+  /** Undefined with an external etcd, which the operator manages. */
   readonly etcd: EtcdTrust | undefined;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly log: Log;
 }
 
-/** How long to wait before it looks again. */
+/** Poll intervals. */
 const lookEveryMs = { busy: 500, idle: 2_000 };
 
 /** Runs until the signal aborts. Logs failures, and tries again. */
@@ -72,7 +70,7 @@ class TrustKeeper {
   readonly #keeping: TrustKeeping;
   /** The trust epoch that this server has confirmed. */
   #confirmed = -1;
-  /** Since when a revoked certificate waits, because its server must leave first. */
+  /** When a revocation started waiting for its server to leave. */
   #waitsSince: Millis | undefined;
 
   constructor(keeping: TrustKeeping) {
@@ -85,7 +83,7 @@ class TrustKeeper {
     return isChanging || this.#waitsSince !== undefined;
   }
 
-  /** Does what is due now. Throws when a step must wait, and the next look tries again. */
+  /** Runs the steps that are due. Throws if one must wait, and the next poll retries. */
   async look(signal: AbortSignal): Promise<void> {
     const { certificates, replica } = this.#keeping;
     const trust = replica.state.trust?.value;
@@ -115,7 +113,9 @@ class TrustKeeper {
     if (this.#waitsSince === undefined) await this.#noteSettled(serials, signal);
   }
 
-  /** `skep host rm` waits for this. After a conflict the next look tries again. */
+  /**
+   * Records that the revocations are applied, which `skep host rm` waits for. The next poll retries after a conflict.
+   */
   async #noteSettled(settledSerials: string[], signal: AbortSignal): Promise<void> {
     const { bbs, server, replica } = this.#keeping;
     const record = replica.state.servers.get(server);
@@ -125,7 +125,7 @@ class TrustKeeper {
     await bbs.commit([{ compare: [{ key, revision }], puts }], { signal });
   }
 
-  /** Writes a list of the certificates that etcd must refuse. If it has changed, etcd is not current any more. */
+  /** Updates etcd's revocation list. After a change, etcd needs a restart. */
   async #refuseRevoked(): Promise<void> {
     const { certificates, replica, clock } = this.#keeping;
     const { store, storeAuthority } = certificates.host;

@@ -1,4 +1,4 @@
-/** The loop that passes the keys of the secrets on to new servers, and encrypts all values again after a new key. */
+/** Distributes the secrets encryption keys to new servers, and re-encrypts all values after a key rotation. */
 import type { Clock } from '../base/clock.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
@@ -41,7 +41,10 @@ export async function keepVault(keeping: Keeping, signal: AbortSignal): Promise<
   unsubscribe();
 }
 
-/** Returns whether it wrote all that it could open. It never overwrites a newer value, and never revives a deleted one. */
+/**
+ * Re-encrypts values with the newest key, and returns false if any write conflicted. Never overwrites a newer value or
+ * revives a deleted one.
+ */
 async function sealAgain(
   { bbs, log }: Keeping,
   newest: string,

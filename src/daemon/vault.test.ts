@@ -39,7 +39,7 @@ function world() {
   const put = (key: string, text: string) =>
     bbs.commit([{ compare: [], puts: [{ key, value: text }] }], call);
   const stored = async (key = place) => (await bbs.read([key], call)).records[0]?.value ?? '';
-  /** Knows only what is on its disk, as after a restart. */
+  /** Creates a vault with only its on-disk state, as after a restart. */
   const start = (server: string) => new ServerVault({ bbs, server, dataDir: dataDir(server) });
   const announce = (server: string) =>
     put(
@@ -97,7 +97,7 @@ describe.each([
   ['the vault for tests', testVault],
 ])('%s', (_, make) => {
   test.each([value, Buffer.alloc(0)])(
-    'opens what it sealed, and never makes the same text twice',
+    'decrypts what it encrypted, and never repeats a ciphertext',
     async (bytes) => {
       const vault = make();
       const sealed = await vault.seal(place, bytes, call);
@@ -106,7 +106,7 @@ describe.each([
     },
   );
 
-  test('refuses a text that was moved, cut or made up', async () => {
+  test('rejects moved, truncated or forged ciphertext', async () => {
     const vault = make();
     const sealed = await vault.seal(place, value, call);
     await expect(vault.open(sealedKey('secret', 'db/2'), sealed, call)).rejects.toThrow('is corrupt');
@@ -115,7 +115,7 @@ describe.each([
   });
 });
 
-test('the keys are in a file for its owner, and nowhere in the store', async () => {
+test('stores keys in an owner-only file, and never in plain text in the store', async () => {
   const { bbs, file, open } = await withSecret('a');
   expect(statSync(file('a')).mode & 0o777).toBe(0o600);
   const { own, keys } = JSON.parse(readFileSync(file('a'), 'utf8')) as SecretsKeyFile;
@@ -127,20 +127,20 @@ test('the keys are in a file for its owner, and nowhere in the store', async () 
   await expect(open('stranger')).rejects.toThrow('server stranger has no key to decrypt secret db');
 });
 
-test('servers that were away open a secret without the server that sealed it', async () => {
+test('servers that were offline can decrypt a secret without the server that encrypted it', async () => {
   const { dataDir, open } = await withSecret('a', 'b', 'c');
   rmSync(dataDir('a'), { recursive: true });
   expect([await open('b'), await open('c')]).toEqual([value, value]);
 });
 
-test('servers that seal their first values at once use one key', async () => {
+test('servers that encrypt their first values concurrently agree on one key', async () => {
   const { enter, start } = world();
   await enter('a', 'b', 'c');
   const texts = await Promise.all(['a', 'b', 'c'].map((name) => start(name).seal(place, value, call)));
   expect(new Set(texts.map(keyIdIn)).size).toBe(1);
 });
 
-test('nothing is sealed until a majority can keep the key, and its only holder is not removed', async () => {
+test('encrypts nothing until a quorum can store the key, and refuses to remove its only holder', async () => {
   const made = await withSecret('a');
   await made.announce('b');
   await made.announce('c');
@@ -157,7 +157,7 @@ test('nothing is sealed until a majority can keep the key, and its only holder i
   });
 });
 
-test('a new server gets the key when a holder runs, and the doctor names both until then', async () => {
+test('a new server gets the key once a holder is running, and the doctor names both until then', async () => {
   const { enter, keep, clock, open, doctor } = await withSecret('a');
   await enter('b');
   expect(await doctor('b')).toMatchObject({
@@ -172,7 +172,7 @@ test('a new server gets the key when a holder runs, and the doctor names both un
   expect(await doctor('b')).toMatchObject({ verdict: 'ok' });
 });
 
-test('a damaged file is named and not overwritten, and the key comes again when it is gone', async () => {
+test('reports a damaged key file without overwriting it, and recovers the key once it is removed', async () => {
   const { file, keep, clock, open, doctor } = await withSecret('a', 'b');
   writeFileSync(file('b'), '{');
   for (const name of ['a', 'b']) keep(name);
@@ -183,7 +183,7 @@ test('a damaged file is named and not overwritten, and the key comes again when 
   expect(await open('b')).toEqual(value);
 });
 
-test('after new authorities, a copy of an old disk opens nothing, and a server that was away catches up', async () => {
+test('after a CA rotation, an old disk copy decrypts nothing, and an offline server catches up', async () => {
   const { dataDir, keep, trust, stored, open, clock } = await withSecret('a', 'b', 'c');
   const before = await stored();
   for (const name of ['a', 'c']) cpSync(dataDir(name), dataDir(`old-${name}`), { recursive: true });
@@ -199,7 +199,7 @@ test('after new authorities, a copy of an old disk opens nothing, and a server t
   for (const name of ['a', 'b', 'c']) expect(await open(name)).toEqual(value);
 });
 
-test('a value that arrives late with the old key gets the new one too', async () => {
+test('re-encrypts a value written late with the old key', async () => {
   const { keep, trust, stored, put, clock } = await withSecret('a');
   const late = await stored();
   keep('a');
@@ -211,7 +211,7 @@ test('a value that arrives late with the old key gets the new one too', async ()
   expect(keyIdIn(await stored())).toBe(newest);
 });
 
-test('when the key is lost, a secret can be set again, and an old server brings the old version back', async () => {
+test('after key loss, a secret can be set again, and a returning server recovers the old version', async () => {
   const { remove, enter, set, open, doctor } = await withSecret('a');
   await remove('a');
   await enter('b');
@@ -232,7 +232,7 @@ const wishing = (passphrase?: string, withoutSecrets = false) => ({
   passphrase: async () => passphrase,
 });
 
-test('a backup without a passphrase opens on a server that came later, and on no other host', async () => {
+test('a backup without a passphrase decrypts on a server that joined later, but not on other hosts', async () => {
   const { backup, keep, trust, announce, clock, dataDir } = await withSecret('a');
   const old = await backup();
   expect(secretsNeedingServerKey(old)).toEqual(['secret db']);
@@ -246,7 +246,7 @@ test('a backup without a passphrase opens on a server that came later, and on no
   expect((await keysFor(old, dataDir('new'), wishing(undefined, true))).closed).toEqual(['secret db']);
 });
 
-test('the passphrase also opens later keys, until it is removed', async () => {
+test('the passphrase also unlocks later keys, until it is removed', async () => {
   const { start, backup, keep, trust, dataDir } = await withSecret('a');
   await start('a').setPassphrase(lockOf('caf\u00e9'), line, call);
   keep('a');
@@ -261,14 +261,14 @@ test('the passphrase also opens later keys, until it is removed', async () => {
   expect(JSON.stringify(await backup())).not.toContain(saved.ring.passphrase?.publicKey);
 }, 60_000);
 
-test('a useless public key for the passphrase is refused, and secrets still work', async () => {
+test('rejects an invalid passphrase public key without breaking secrets', async () => {
   const { start, set } = world();
   const lock = { publicKey: 'A'.repeat(43), salt: 'A'.repeat(22) };
   expect(await refusal(start('a').setPassphrase(lock, line, call))).toMatchObject({ code: 'InvalidRequest' });
   await set('a');
 });
 
-test('a key file that appears under a running server keeps its keys', async () => {
+test('keeps the keys from a key file restored while the server is running', async () => {
   const [real, stray] = [await withSecret('a'), world()];
   const running = stray.start('a');
   await running.settle(call);

@@ -1,6 +1,6 @@
 /**
- * The vault of a server. All keys are in one record, and each write compares it. So two servers cannot make rival keys,
- * and a key is wrapped for the other servers before it encrypts anything.
+ * A server's vault. All keys are in one record, updated by compare-and-swap, so two servers cannot create competing
+ * keys. A key is wrapped for the other servers before it encrypts anything.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { type Check, check } from '../api/status/doctor-shapes.ts';
@@ -33,14 +33,14 @@ interface VaultOptions {
 }
 
 interface KeyRequest {
-  /** Make a new key if this server lacks the newest one. No value is lost by that, because the old keys stay. */
+  /** Creates a new key if this server lacks the newest one. Old keys are kept, so no value is lost. */
   readonly needsKey?: boolean;
   readonly lock?: { readonly passphrase: PassphraseLock | undefined; readonly line: Put };
 }
 
 interface Settled {
   readonly servers: Recipients;
-  /** The key that may encrypt now. */
+  /** The current encryption key, if one is usable. */
   readonly key: string | undefined;
   /** All keys of this server, by id. */
   readonly keys: ReadonlyMap<string, string>;
@@ -88,7 +88,7 @@ export class ServerVault implements Vault, BackupLock {
 
   async setPassphrase(passphrase: PassphraseLock | undefined, line: Put, call: CallOptions): Promise<void> {
     try {
-      // A useless public key in the record would make every later write of a key fail.
+      // An invalid public key in the record would make every later key update fail.
       if (passphrase !== undefined) wrapKey(randomKey(), passphrase.publicKey);
     } catch (cause) {
       throw new SkepError('InvalidRequest', 'publicKey is not a valid X25519 key', {
@@ -99,7 +99,7 @@ export class ServerVault implements Vault, BackupLock {
     await this.settle(call, { lock: { passphrase, line } });
   }
 
-  /** Publishes the public key of this server, takes the keys that wait for it, and passes its own keys on. */
+  /** Publishes this server's public key, unwraps the keys shared with it, and shares its own. */
   async settle(call: CallOptions, { needsKey = false, lock }: KeyRequest = {}): Promise<Settled> {
     const { bbs } = this.#options;
     const held = this.#held;
@@ -139,7 +139,7 @@ export class ServerVault implements Vault, BackupLock {
     const { bbs, server, dataDir } = this.#options;
     let held: HeldKeys;
     try {
-      // The file counts, because the next start has nothing else.
+      // Check the file rather than memory, because the next start depends on it.
       held = new HeldKeys(dataDir);
     } catch (error) {
       const { message, hint } = this.#diskError(error);
@@ -154,7 +154,7 @@ export class ServerVault implements Vault, BackupLock {
     return keyChecks({ server, ring, servers, closed: closedNames(values, held.keys) });
   }
 
-  /** The public keys of all servers, and the write that publishes the own one. */
+  /** Returns all servers' public keys, and the write that publishes this server's. */
   async #servers(own: Recipient | undefined, call: CallOptions) {
     const { bbs, server } = this.#options;
     const { records } = await bbs.list(serverKey(''), call);

@@ -1,6 +1,6 @@
 /**
- * The program that does a duty of the watchdog. Load it only with `await import()`: the build then makes it a file of
- * its own, which Node can start. Its argument is the address of the engine.
+ * Entry point of the watchdog process, which takes the engine address as its argument. Load it only with `await
+ * import()`, so the build emits a separate file that Node can run.
  */
 import { json } from 'node:stream/consumers';
 import { dockerRuntime } from '../agent/docker/docker-runtime.ts';

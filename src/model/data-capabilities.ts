@@ -10,7 +10,7 @@ export const dataCapabilities = {
     format: 1,
     fields: { volume: ['sets.recoveryGroup', 'standby.separation', 'preferredHome'] },
   },
-  // As the leader, an older server would back nothing up. An older cell would remove backups that a manifest names.
+  // An older leader would run no backups, and an older cell would delete backups that a manifest refers to.
   clusterBackups: {
     servers: 'cluster-backups',
     cells: 'cluster-backups',
@@ -108,7 +108,7 @@ export const dataCapabilities = {
       rehearsal: ['purpose=failover', 'volumes.from.how=standby', 'volumes.from.how=primary'],
     },
   },
-  // The record of the recovery keeps older releases away.
+  // The recovery record already locks out older releases.
   recoveries: { what: 'restores on new hosts', format: 1, fields: { authorities: ['recoveredAt'] } },
   failover: {
     servers: 'failover',

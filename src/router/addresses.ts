@@ -6,16 +6,19 @@ import type { Edge } from './edge.ts';
 import { type ProxyUse, proxyUseOf } from './routes/core/public-address.ts';
 
 export interface Addresses {
-  /** @param proxy undefined: as before */
+  /** @param proxy undefined leaves it unchanged */
   take(duties: readonly AddressDuty[], proxy: ProxyUse | undefined): void;
   /** For the presence of the cell. */
   readonly reports: readonly AddressReport[];
   onReports(changed: () => void): void;
-  /** Why this host should not take a new address. Undefined: it can. */
+  /** Returns why this host cannot take a new address, or undefined if it can. */
   obstacle(wanted: WantedAddress, options: { readonly signal: AbortSignal }): Promise<string | undefined>;
 }
 
-/** Gives each its part of the list. The proxy of a former edge host runs on while clients still come to it. */
+/**
+ * Passes the list's routes to the edge proxy and its addresses to `addresses`. A former edge host keeps its proxy
+ * running while clients still reach it.
+ */
 export function shareList(
   { addresses: duties = [], ...list }: EdgeList,
   edge: Pick<Edge, 'take'>,

@@ -1,6 +1,6 @@
 /**
- * Follows the claims that the kernel makes for bound containers (core/binding.ts). A flush of the rules would lose them,
- * and neighbours know the MAC addresses by then. So the saved rules have them too.
+ * Tracks the kernel's port claims for bound containers (core/binding.ts) and includes them in the saved rules. A rule
+ * flush would otherwise lose them after neighbours have learned the MAC addresses.
  */
 import type { Clock } from '../base/clock.ts';
 import type { Rng } from '../base/core/rng.ts';
@@ -16,7 +16,7 @@ export interface ClaimsOptions {
   readonly rng: Rng;
   readonly log: Log;
   readonly signal: AbortSignal;
-  /** Those for which the rules are in force. Undefined: the kernel has no rules that bind. */
+  /** Returns the containers covered by the loaded rules, or undefined if there are no binding rules. */
   containers(): readonly HostContainer[] | undefined;
   onChange(): void;
 }
@@ -35,18 +35,18 @@ export class Claims {
     this.loop = startLoop({ ...options, ...times, name: 'claims', pass: () => this.#pass() });
   }
 
-  /** For the end of all rules. */
+  /** The claims as nft commands, to append to the full ruleset. */
   get text(): string {
     return claimsText('add', this.#known);
   }
 
-  /** A container or an interface has come or gone. */
+  /** Call when a container or interface is added or removed. */
   wake(): void {
     this.#isDue = true;
     this.loop.wake();
   }
 
-  /** Learns the claims from before this agent. If the kernel has no table, those that are known stay. */
+  /** Loads the claims that predate this agent. Keeps the known claims if the kernel has no table. */
   async recall(): Promise<void> {
     await this.#read().catch(() => this.#options.signal.throwIfAborted());
   }
@@ -58,15 +58,15 @@ export class Claims {
     await this.#read();
     const silent = this.#silent();
     if (silent.length === 0) return;
-    // Its kernel answers, and so claims the port, whatever its programs do.
+    // The container's network stack replies and thereby claims its port, whatever its programs do.
     await kernel.greet(silent, { signal });
     await clock.sleep(answerMs, signal);
     await this.#read();
   }
 
   /**
-   * The addresses of bound containers that run and have sent nothing yet. After an earlier greeting, the kernel would wait
-   * for its unanswered ARP request, and would delay or refuse the first clients.
+   * Returns the addresses of running, bound containers that have sent nothing yet. Probing one that is still starting
+   * would leave an ARP request pending, which delays or fails its first clients.
    */
   #silent(): string[] {
     const claimed = new Set(this.#known.map(({ mac }) => mac));

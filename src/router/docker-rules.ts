@@ -5,11 +5,11 @@ import type { Kernel } from './kernel-port.ts';
 
 interface Options extends Pick<LoopOptions, 'clock' | 'rng' | 'log' | 'signal'> {
   readonly kernel: Pick<Kernel, 'hasDockerLostRules' | 'restartDockerIfSafe'>;
-  /** `areLost` has changed. */
+  /** Called when `areLost` changes. */
   onTurn(): void;
 }
 
-/** A flush and a start of Docker each cause a look too. */
+/** A rule flush or Docker start also triggers a check. */
 const everyMs = 120_000;
 /** A tool that keeps flushing the rules must not keep Docker restarting. */
 const restartIntervalMs = 10 * 60_000;

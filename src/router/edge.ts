@@ -1,4 +1,4 @@
-/** What takes clients on an edge host, as the cell sees it. */
+/** The cell's interface to the proxy that accepts clients on an edge host. */
 
 import type { OpenRequests } from '../api/networking/connection-shapes.ts';
 import type { EdgeGap, EdgeList, EdgeTraffic } from '../api/routes/edge-shapes.ts';
@@ -8,24 +8,24 @@ import type { RouteCount } from './routes/core/haproxy-counts.ts';
 export interface RouteGate {
   /** Lets clients reach exactly these ports. */
   open(ports: readonly number[]): void;
-  /** What is not open yet. */
+  /** Returns the ports that are not open yet. */
   gaps(): EdgeGap[];
 }
 
 export interface Edge {
   /**
-   * Only the newest list comes here. Until the first one, the host keeps what it has.
-   * @param onTried called when the list is in force, except for the `gaps`. A list that the next one overtakes gets no call
+   * Applies the latest list. Until the first call, the host keeps its current config.
+   * @param onTried called once the list is applied, apart from any `gaps`. Not called if a newer list supersedes it
    */
   take(list: EdgeList, onTried: () => void): void;
   /** Rejects when the proxy does not work. Operators see the message. */
   traffic(): Promise<EdgeTraffic>;
-  /** Rejects when it cannot tell. It reads all connections, so call it only when somebody asks. */
+  /** Lists open requests, or rejects if they are unknown. Reads all connections, so call it only on demand. */
   requests(): Promise<OpenRequests>;
-  /** What it does not serve of the list that it has tried last. */
+  /** Returns the parts of the last attempted list that are not being served. */
   gaps(): EdgeGap[];
   /** Calls back when a request waits for a target without instances. */
   onWaiting(changed: () => void): void;
-  /** Calls back at each `traffic`, with the requests since the call before. */
+  /** Calls back on each `traffic` call, with the request counts since the previous one. */
   onCounted(take: (counts: readonly RouteCount[]) => void): void;
 }

@@ -5,9 +5,9 @@ import { untilFinished } from './finish.ts';
 const never = Number.POSITIVE_INFINITY;
 
 interface Case {
-  /** When the last connection ends. Absent: it uses the network of the host. */
+  /** When the last connection closes. Undefined for a host-network container. */
   readonly connectedMs?: number;
-  /** When the last request ends. Absent: no server answers. */
+  /** When the last request finishes. Undefined if no server responds. */
   readonly openMs?: number;
   readonly waitMs?: number;
 }
@@ -22,7 +22,7 @@ test.each<[string, Case, number]>([
   ['a request never ends', { connectedMs: never, openMs: never }, 60],
   ['the setting allows more', { connectedMs: never, openMs: never, waitMs: 90_000 }, 90],
   ['no server answers', { connectedMs: never }, 60],
-])('the signal comes when the work is done: %s', async (_what, one, seconds) => {
+])('delays the stop signal until the instance has drained: %s', async (_what, one, seconds) => {
   const { connectedMs, openMs, waitMs = 60_000 } = one;
   const clock = virtualClock();
   const since = clock.monotonic();

@@ -1,13 +1,13 @@
-/** Lets an instance that gets no new connections finish its work, before it gets its stop signal. */
+/** Drains an instance that receives no new connections before it gets its stop signal. */
 import type { Clock } from '../base/clock.ts';
 import { defaults } from '../model/defaults.ts';
 import type { Finishing } from './ports.ts';
 
-/** Nobody knows whether a connection that came by no route is idle, so it gets only this time. */
+/** Connections outside routes get only this long, because there is no way to tell whether they are idle. */
 const connectionsMs = 2_000;
 const longestPauseMs = 1_000;
 
-/** @param count the open connections to the instance. Undefined: the kernel cannot tell them from those of the host */
+/** @param count counts open connections to the instance. Undefined if they cannot be distinguished from the host's */
 export async function untilFinished(
   count: (() => Promise<number>) | undefined,
   { signal, requests }: Finishing,
@@ -20,7 +20,7 @@ export async function untilFinished(
   for (let pauseMs = 50; (await count?.()) !== 0; pauseMs = Math.min(2 * pauseMs, longestPauseMs)) {
     if (elapsedMs() >= leastMs) {
       if (requests === undefined) return;
-      // While no server answers, a request may be open.
+      // If no server responds, assume that a request may be open.
       const answer = await requests(Math.round(elapsedMs())).catch(() => undefined);
       waitMs = answer?.waitMs ?? waitMs;
       if (answer?.isOpen === false || elapsedMs() >= waitMs) return;

@@ -38,7 +38,7 @@ function world(before: readonly HeldPort[] = []) {
   return { ports, listeners, clock, done };
 }
 
-test('a port that nobody has is held, and released when nothing publishes it any more', async () => {
+test('holds a free port, and releases it once it is no longer published', async () => {
   const { ports, done } = world();
   expect((await ports.hold([web])).size).toBe(0);
   await ports.hold([web]);
@@ -46,14 +46,14 @@ test('a port that nobody has is held, and released when nothing publishes it any
   expect(done).toEqual(['hold 8080', 'release 8080']);
 });
 
-test('what an earlier agent held stays held, unless it leads elsewhere now', async () => {
+test("keeps a previous agent's ports unless their target changed", async () => {
   const other = { ...web, port: 9090 };
   const { ports, done } = world([web, other]);
   await ports.hold([web, { ...other, service: { address: '198.19.1.2', port: 80 } }]);
   expect(done).toEqual(['release 9090', 'hold 9090']);
 });
 
-test('the port of another program is left alone, and tried again when that one may have ended', async () => {
+test("leaves another program's port alone and retries later", async () => {
   const { ports, listeners, clock, done } = world();
   listeners.push({ protocol: 'tcp', address: '0.0.0.0', port: 8080, program: 'nginx' });
   let retries = 0;
@@ -76,7 +76,7 @@ test.each([
   ['one address of the host', { address: '10.0.0.1' }, false, true],
   ['one address of the host, but the port is wanted on 127.0.0.1 only', { address: '10.0.0.1' }, true, false],
   ['all addresses', { address: '*' }, true, true],
-])('a program on %s', (_where, change, hostOnly, expected) => {
+])('checks for a conflict with a program on %s', (_where, change, hostOnly, expected) => {
   const listener = { protocol: 'tcp', address: '0.0.0.0', port: 8080, ...change } as const;
   expect(isInTheWay(listener, { ...web, hostOnly })).toBe(expected);
 });

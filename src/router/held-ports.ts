@@ -1,7 +1,7 @@
 /**
- * Published ports belong to Skep on every host. The rules of the kernel would silently take the traffic of a program that
- * listens there. So Skep first holds the port itself: this fails when somebody has it, and keeps others off it later.
- * Whoever holds it also serves programs of the host that connect to localhost, which the rules cannot do.
+ * Reserves published ports on every host. The nftables rules would silently take over another listener's traffic, so
+ * Skep first binds the port, which fails if it is in use and keeps other programs off it. The holder also serves
+ * localhost connections, which the rules cannot.
  */
 import type { ListenersAnswer, WantedPort } from '../api/networking/listener-shapes.ts';
 import type { Clock } from '../base/clock.ts';
@@ -14,7 +14,7 @@ import type { Listener } from './kernel-port.ts';
 export interface HeldPort {
   readonly port: number;
   readonly protocol: Protocol;
-  /** Nothing outside of this host is led to it, so only programs on 127.0.0.1 matter. */
+  /** The port gets no external traffic, so only listeners on 127.0.0.1 conflict. */
   readonly hostOnly: boolean;
   /** The service that programs of the host reach through it. */
   readonly service: { readonly address: string; readonly port: number };
@@ -24,9 +24,9 @@ export const portKey = ({ protocol, port }: Pick<HeldPort, 'protocol' | 'port'>)
   publishedKey({ protocol, hostPort: port });
 
 export interface PortHolder {
-  /** What it holds, also for an earlier agent. */
+  /** Lists the held ports, including those from a previous agent. */
   held(options: { readonly signal: AbortSignal }): Promise<readonly HeldPort[]>;
-  /** Throws when the port cannot be had. */
+  /** Throws if the port cannot be bound. */
   hold(port: HeldPort, options: { readonly signal: AbortSignal }): Promise<void>;
   release(port: HeldPort, options: { readonly signal: AbortSignal }): Promise<void>;
 }
@@ -52,7 +52,7 @@ export class HeldPorts {
     this.#options = options;
   }
 
-  /** Calls back when it is time to try again for ports that others have. */
+  /** Calls back when it is time to retry ports that other programs were using. */
   onRetry(changed: () => void): void {
     this.#changed = changed;
   }
@@ -64,8 +64,8 @@ export class HeldPorts {
   }
 
   /**
-   * Holds these ports and releases all others. Returns those that belong to another program, by `portKey`, with its name.
-   * The name is empty if nobody has the port, and Skep failed to hold it. Only one call may run at a time.
+   * Holds these ports and releases all others. Returns the unavailable ones, mapping `portKey` to the conflicting
+   * program, or to '' if holding failed for another reason. Calls must not overlap.
    */
   async hold(wanted: readonly HeldPort[]): Promise<ReadonlyMap<string, string>> {
     const { holder, clock, signal } = this.#options;
@@ -118,13 +118,13 @@ export class HeldPorts {
 const isSame = (a: HeldPort, b: HeldPort): boolean =>
   a.hostOnly === b.hostOnly && a.service.address === b.service.address && a.service.port === b.service.port;
 
-/** Skep holds its ports only at addresses of the host itself: `0.0.0.0%lo`, `127.0.0.1`, `[::1]`. */
+/** Skep holds ports only on loopback: `0.0.0.0%lo`, `127.0.0.1` or `[::1]`. */
 const mayBeOurs = ({ address }: Listener): boolean =>
   address.endsWith('%lo') || address === '127.0.0.1' || address === '[::1]';
 
 /**
- * The wanted ports that other programs have.
- * @param held the keys of those that Skep holds itself
+ * Returns the requested ports that other programs are using.
+ * @param held the keys of the ports that Skep holds
  */
 export const takenPorts = (
   wanted: readonly WantedPort[],
@@ -142,7 +142,7 @@ export const takenPorts = (
 
 const everywhere: readonly string[] = ['0.0.0.0', '*', '[::]', '::'];
 
-/** A program that listens on this port and would lose its clients, or keep ours. */
+/** True if the listener conflicts with the requested port. */
 export function isInTheWay(
   { protocol, port, address }: Pick<Listener, 'protocol' | 'port' | 'address'>,
   wanted: Pick<HeldPort, 'protocol' | 'port' | 'hostOnly'>,

@@ -1,4 +1,4 @@
-/** What the rules need to know of a container. A change of anything else must not make them be worked out again. */
+/** Picks the container fields that the rules depend on, so other changes do not trigger a rebuild. */
 import type { HostContainer } from './core/service-elements.ts';
 import type { LocalContainer, Newcomer } from './ports.ts';
 

@@ -1,4 +1,4 @@
-/** `network/services.json` in the directory of the agent: the last list of services. */
+/** Stores the last service list in `network/services.json` in the agent's data directory. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';

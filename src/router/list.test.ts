@@ -28,7 +28,7 @@ function message(revision: number, guids: readonly string[], full = true): Servi
   return { type: 'services', revision, full, last: true, range: '198.19.0.0/16', services, gone: [] };
 }
 
-/** A memory that notes when it is written, and what. */
+/** A fake list store that records the time and content of each write. */
 function notedMemory() {
   const writes: { readonly at: number; readonly text: string }[] = [];
   const startedAt = clock.monotonic();
@@ -58,7 +58,7 @@ test('the list is written once a second while it changes, and once more when the
   expect(clock.pendingTimers).toBe(0);
 });
 
-test('a later revision of the same list writes nothing, but is told', async () => {
+test('notifies listeners of a new revision of an unchanged list, without writing it', async () => {
   const { memory, writes } = notedMemory();
   const list = keep(memory);
   const told: (number | undefined)[] = [];
@@ -77,7 +77,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-test('an agent without a server goes on with the list of the one before', async () => {
+test('a restarted agent uses the saved list without a server', async () => {
   const list = keep(listFile(folder, silentLog));
   list.take('a', message(5, ['db', 'web']));
   stop.abort();
@@ -93,7 +93,7 @@ test('an agent without a server goes on with the list of the one before', async 
   await next.done;
 });
 
-test('a broken file is named in the log, and replaced by the next list', async () => {
+test('logs a corrupt file and replaces it with the next list', async () => {
   const path = join(folder, 'network', 'services.json');
   await listFile(folder, silentLog).write('{"v":1,');
   const { log, lines } = recordingLog();
@@ -107,7 +107,7 @@ test('a broken file is named in the log, and replaced by the next list', async (
   expect(readFileSync(path, 'utf8')).toContain('"db"');
 });
 
-test('a disk that refuses the list gets it again a second later', async () => {
+test('retries a failed write after one second', async () => {
   const { memory, writes } = notedMemory();
   let isFull = true;
   const list = keep({

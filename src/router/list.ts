@@ -12,26 +12,26 @@ import { type KnownServices, type ListChange, ServiceLists } from './core/list.t
 
 /** The list is written at most this often. */
 const leastPauseMs = 1_000;
-/** A long list is written less often, so that it takes at most a hundredth of the time. */
+/** Long lists are written less often, so saving takes at most 1% of the time. */
 const pausePerWork = 100;
 
 export interface ServiceList {
-  /** Undefined until a server has sent a whole list, or an earlier agent has left one. */
+  /** Undefined until a full list has been received or loaded from disk. */
   readonly current: KnownServices | undefined;
   take(server: string, message: ServicesMessage): void;
-  /** The connection with a server has ended. The list stays. */
+  /** Call when a server connection closes. The list is kept. */
   lost(server: string): void;
-  /** Calls back after each change of `current`, also when only its revision is newer. */
+  /** Calls back whenever `current` changes, even if only its revision advanced. */
   onChange(changed: (change: ListChange) => void): void;
   /** Resolves when the signal has aborted and the list is on disk. */
   readonly done: Promise<void>;
 }
 
-/** Where an agent leaves the list for the next one. */
+/** Persists the list across agent restarts. */
 export interface ListMemory {
   /** Undefined when there is none, or it cannot be read. */
   read(): KnownServices | undefined;
-  /** Replaces it in one step. */
+  /** Replaces the saved list atomically. */
   write(text: string): Promise<void>;
 }
 
@@ -111,7 +111,7 @@ class KeptList implements ServiceList {
     if (current === undefined) return 0;
     const startedAt = clock.monotonic();
     try {
-      // Also when the agent stops: the signal must not end it.
+      // Use a separate signal, so the final save completes during shutdown.
       await memory.write(await inSlices(keptListSteps(current), clock, new AbortController().signal));
     } catch (error) {
       this.#isUnsaved = true;

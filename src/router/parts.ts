@@ -1,22 +1,22 @@
-/** The parts that the router joins. Each is in a file of its own; a test may bring others. */
+/** Interfaces of the router's components, which tests can replace. */
 import type { HostProblem } from '../model/host-problem.ts';
 import type { CellId } from '../model/ids.ts';
 import type { EngineNetwork, LocalContainer, Newcomer } from './ports.ts';
 
-/** Where a new container goes. */
+/** The network and address allocated to a new container. */
 export interface NetworkEndpoint {
   readonly network: EngineNetwork;
-  /** No other container has it, and none gets it before the router no longer holds this one. */
+  /** Exclusive to this container for as long as the router tracks it. */
   readonly address: string;
-  /** Absent: the containers of this network are not bound to their addresses. */
+  /** Undefined if this network's containers are not bound to their addresses. */
   readonly mac?: string | undefined;
 }
 
 /** Chooses networks and addresses for containers. */
 export interface Places {
   /**
-   * Networks that Skep has made on this host. The same object until one begins or ends. Undefined until the engine has
-   * listed them: rules without them would cut off their containers.
+   * Skep's networks on this host. The array is replaced only when one is added or removed. Undefined until the engine
+   * has listed them, since rules built without them would cut off their containers.
    */
   readonly networks: readonly EngineNetwork[] | undefined;
   /** Makes the network of the application if there is none. Throws when the engine does not answer. */
@@ -34,16 +34,19 @@ export interface Places {
 /** HAProxy on an edge host. */
 export interface ProxyState {
   readonly troubles: readonly HostProblem[];
-  /** The list whose instances it still has, while it takes in a newer one. Until then no instance may stop. */
+  /**
+   * The revision whose instances HAProxy still uses while it loads a newer list. No instance may stop until it catches
+   * up.
+   */
   readonly behind: { readonly revision: number; readonly epoch: number } | undefined;
   onChange(changed: () => void): void;
 }
 
-/** Asks the next hosts whether they are there. */
+/** Probes neighbouring hosts for liveness. */
 export interface Neighbours {
-  /** Those that do not answer. The same object until one falls silent or answers again. */
+  /** The neighbours considered down. The set is replaced only when it changes. */
   readonly silent: ReadonlySet<CellId>;
-  /** The same for the servers. When all neighbours are silent, it may be this host that is cut off. */
+  /** All unresponsive neighbours, for reporting to the servers. If none respond, this host may be the one cut off. */
   readonly unanswered: readonly CellId[];
   onChange(changed: () => void): void;
 }

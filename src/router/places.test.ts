@@ -10,7 +10,7 @@ const range = '198.19.0.0/16';
 let stop = new AbortController();
 afterEach(() => stop.abort());
 
-/** An engine with networks in memory, and the places on it. */
+/** Creates a `Places` backed by an in-memory engine. */
 function world({
   containers = 250,
   ours = [],
@@ -59,7 +59,7 @@ const container = (instanceGuid: string, network: string, address: string): Loca
   ports: [],
 });
 
-test('a compartment is a network of its own, also for the next agent', async () => {
+test('gives a compartment its own network, and reuses it after an agent restart', async () => {
   const compartment = 'shop/back+front/';
   const newcomer = { instanceGuid: 'b', application: 'shop', compartment, exposed: [] };
   const first = world();
@@ -77,7 +77,7 @@ test('a compartment is a network of its own, also for the next agent', async () 
   expect((await next.places.choose(newcomer, range, stop)).network).toEqual(apart);
 });
 
-test('newcomers of one application get one network, which is made once', async () => {
+test("creates one network for an application's concurrent containers", async () => {
   const { clock, calls, places, choose } = world();
   places.holds([]);
   const chosen = Promise.all([choose('a'), choose('b'), choose('c', 'bank')]);
@@ -96,7 +96,7 @@ test('newcomers of one application get one network, which is made once', async (
   expect(calls).toEqual([]);
 });
 
-test('nobody gets a place before the cell has told which addresses are taken', async () => {
+test('allocates nothing until the cell has reported the addresses in use', async () => {
   const shop = { name: 'skep-shop', application: 'shop', subnet: '198.19.128.0/24', bridge: 'skep-1' };
   const { clock, calls, places, choose } = world({ ours: [shop] });
   const chosen = choose('new');
@@ -107,7 +107,7 @@ test('nobody gets a place before the cell has told which addresses are taken', a
   expect(places.networks).toEqual([shop]);
 });
 
-test('a network that somebody has removed is made again', async () => {
+test('recreates a network that was removed externally', async () => {
   const { clock, networks, places, choose } = world();
   places.holds([]);
   const first = choose('a');
@@ -122,7 +122,7 @@ test('a network that somebody has removed is made again', async () => {
   expect([...networks.keys()]).toEqual(['skep-shop']);
 });
 
-test('a subnet that the engine refuses is passed over; in the end its reason is told', async () => {
+test('skips subnets that the engine rejects, and eventually throws its error', async () => {
   const { clock, calls, refusals, places, choose } = world();
   const refusal = new SkepError('Internal', 'Pool overlaps with other one on this address space');
   places.holds([]);
@@ -138,7 +138,7 @@ test('a subnet that the engine refuses is passed over; in the end its reason is 
   expect(calls.filter((call) => call !== 'list')).toHaveLength(4);
 });
 
-test('an engine that does not answer is not asked for other subnets', async () => {
+test('does not try other subnets when the engine is unavailable', async () => {
   const { clock, calls, refusals, places, choose } = world();
   places.holds([]);
   refusals.push(new SkepError('Unavailable', 'no container engine answers'));
@@ -148,7 +148,7 @@ test('an engine that does not answer is not asked for other subnets', async () =
   expect(calls.filter((call) => call !== 'list')).toHaveLength(1);
 });
 
-test('networks go when nobody has used them for an hour, and at once when another application needs the room', async () => {
+test('removes networks after an hour unused, or immediately if another application needs the subnet', async () => {
   const ends = ['130.0/23', '132.0/22', '136.0/21', '144.0/20', '160.0/19', '192.0/18'];
   const others = [{ name: 'other', subnets: ends.map((end) => `198.19.${end}`) }];
   const { clock, networks, places, choose } = world({ others });
@@ -188,7 +188,7 @@ test('an application with more containers than addresses gets a second network',
   ]);
 });
 
-test('it calls back when a network begins or ends, and not otherwise', async () => {
+test('calls back only when a network is added or removed', async () => {
   const { clock, places, choose } = world();
   const seen: (number | undefined)[] = [];
   places.onChange(() => seen.push(places.networks?.length));

@@ -1,6 +1,6 @@
 /**
- * Finds places for new containers: makes the networks of applications, gives out their addresses, and removes networks
- * that nobody uses any more. It learns from the engine which networks there are, and from the cell who is on them.
+ * Creates application networks, allocates container addresses and removes unused networks. The engine reports which
+ * networks exist, and the cell reports their containers.
  */
 import { type Clock, untilAborted, withDeadline } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
@@ -31,19 +31,21 @@ export interface PlacesOptions {
   readonly signal: AbortSignal;
 }
 
-/** Making one network takes about a quarter of a second, and some containers may wait for theirs at the same time. */
+/** Creating a network takes about 250 ms, and several containers may be queued for theirs. */
 const deadlineMs = 60_000;
 const sweepMs = 600_000;
 const maxTries = 4;
 
 export interface RunningPlaces extends Places {
-  /** Why the containers of this host can have no places. Undefined: they can. Throws when the engine does not answer. */
+  /**
+   * Returns why this engine cannot use Skep's networks, or undefined if it can. Throws if the engine does not respond.
+   */
   obstacle(options: { readonly signal: AbortSignal }): Promise<string | undefined>;
   /** Resolves when the signal has aborted. The networks stay. */
   readonly done: Promise<void>;
 }
 
-/** Asks the engine for nothing before the first `holds`. */
+/** Makes no engine calls before the first `holds`. */
 export function startPlaces(options: PlacesOptions): RunningPlaces {
   return new EnginePlaces(options);
 }
@@ -57,7 +59,7 @@ class EnginePlaces implements RunningPlaces {
   #rooms: readonly Room[] = [];
   #others: readonly OtherNetwork[] = [];
   #networks: readonly AppNetwork[] | undefined;
-  /** The engine is asked for one thing after the other, so that no answer is outdated. */
+  /** Serializes engine calls, so that no response is stale. */
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(options: PlacesOptions) {
@@ -93,7 +95,7 @@ class EnginePlaces implements RunningPlaces {
     range: string,
     { signal }: { readonly signal: AbortSignal },
   ): Promise<NetworkEndpoint> {
-    // Somebody may have removed a network that is empty, so the engine is asked about it first.
+    // The fast path skips empty networks, which may have been removed externally and must be checked with the engine.
     const spot = this.#enter(newcomer, range, isInUse);
     if (spot !== undefined) return spot;
     return await withDeadline(this.#options.clock, deadlineMs, signal, tooLate, async (inner) => {
@@ -115,7 +117,7 @@ class EnginePlaces implements RunningPlaces {
     return undefined;
   }
 
-  /** Another newcomer may have had the same request, so there may be room already. */
+  /** Finds or creates a network with a free address. A concurrent request may already have created one. */
   async #makeRoom(newcomer: Newcomer, range: string, signal: AbortSignal): Promise<NetworkEndpoint> {
     const refused: AppNetwork[] = [];
     for (;;) {
@@ -144,7 +146,7 @@ class EnginePlaces implements RunningPlaces {
     const taken = () => [...this.#others, ...[...refused, ...(this.#networks ?? [])].map(asOther)];
     const plan = planNetwork(compartment, range, containers, taken());
     if (plan !== undefined) return plan;
-    // All subnets are taken. The empty ones make room.
+    // All subnets are taken, so remove the empty networks.
     await this.#remove(({ emptySince }) => emptySince !== undefined, signal);
     const second = planNetwork(compartment, range, containers, taken());
     if (second !== undefined) return second;
@@ -162,7 +164,7 @@ class EnginePlaces implements RunningPlaces {
     this.#have([...this.#rooms, openRoom(network, this.#residents, clock.monotonic())]);
   }
 
-  /** Compares the networks of the engine with those that are known here. */
+  /** Refreshes the known networks from the engine. */
   async #look(signal: AbortSignal): Promise<void> {
     const { engine, clock } = this.#options;
     const { ours, others } = await engine.networks({ signal });
@@ -175,10 +177,10 @@ class EnginePlaces implements RunningPlaces {
   async #remove(isUseless: (room: Room) => boolean, signal: AbortSignal): Promise<void> {
     const { engine, clock, log } = this.#options;
     for (const { network } of this.#rooms.filter(isUseless)) {
-      // Somebody may have moved in while another one was removed.
+      // A container may have joined while the previous network was being removed.
       const room = this.#rooms.find((one) => one.network === network);
       if (room === undefined || !isUseless(room)) continue;
-      // Nobody may move in while it is removed.
+      // Prevent allocations during the removal.
       this.#have(this.#rooms.filter((one) => one !== room));
       const isGone = await engine.removeNetwork(network.name, { signal });
       if (isGone) log.info('network.removed', { ...network });
@@ -226,7 +228,7 @@ class EnginePlaces implements RunningPlaces {
 
 const isInUse = ({ emptySince }: Room): boolean => emptySince === undefined;
 
-/** A network that somebody removed and made again is another one. */
+/** Distinguishes a network from one recreated with the same name but different settings. */
 const keyOf = ({ name, application, subnet, bridge }: AppNetwork): string =>
   [name, application, subnet, bridge].join(' ');
 

@@ -1,6 +1,6 @@
 /**
- * What the router is for a cell, and what it needs from the container engine. The router gives the services of the
- * cluster their names and addresses on this host: it writes the rules of the kernel, and looks after the name servers.
+ * The router's interfaces to the cell and the container engine. The router provides service names and addresses on this
+ * host by managing the nftables rules and name servers.
  */
 import type { ConnectionsAnswer } from '../api/networking/connection-shapes.ts';
 import type { ListenersAnswer, WantedPort } from '../api/networking/listener-shapes.ts';
@@ -17,51 +17,51 @@ export interface Newcomer {
   /** The domain of its LRP or task. */
   readonly application: string;
   /**
-   * It goes to a network of this name and not to that of its application. Such a network has no right of its own, so
-   * the container reaches only its neighbours there, and what `mayReach` names.
+   * Uses this network instead of the application's. It grants no access itself, so the container reaches only its
+   * neighbours and the entries in `mayReach`.
    */
   readonly compartment?: string | undefined;
-  /** Absent: it may connect to everything outside the cluster. */
+  /** If undefined, all traffic leaving the cluster is allowed. */
   readonly egress?: readonly EgressRule[] | undefined;
-  /** It reaches only its own application: no published port either, and no name server outside. */
+  /** Restricts the container to its own application, with no published ports or external DNS. */
   readonly isSealed?: boolean | undefined;
   /** Other applications, shared networks and inner networks whose services it may reach. */
   readonly mayReach?: readonly string[] | undefined;
-  /** Chosen before the container is made, so that the way to it can be in force before it runs. */
+  /** Chosen before the container is created, so forwarding is in place before it runs. */
   readonly exposed: readonly LocalPort[];
   readonly resolver?: Resolver | undefined;
-  /** Its MAC address if it is bound to its addresses. For `Places`, the one that it gets if it will be. */
+  /** The MAC address of a bound container. For `Places`, the address to use if it gets bound. */
   readonly mac?: string | undefined;
-  /** It does not join containers that are not bound, if this host can bind it. */
+  /** Keeps the container out of unbound networks, if this host supports binding. */
   readonly needsBinding?: boolean | undefined;
   /** It uses the network of the host, so it gets names but no address. */
   readonly isOnHost?: boolean | undefined;
 }
 
-/** Where a container goes. */
+/** The network settings for a new container. */
 export interface Place {
   /** The network of the engine. */
   readonly network: string;
-  /** Its address there. No other container has it, and the rules for it are in force. */
+  /** The container's unique address on that network. Its rules are already applied. */
   readonly address: string;
-  /** It must have this MAC address, and the kernel binds it to both addresses. Absent: it is not bound. */
+  /** The required MAC address, which the kernel binds to the IP address. Undefined if unbound. */
   readonly mac?: string | undefined;
   /** The file of this host that becomes its `/etc/resolv.conf`. */
   readonly resolvConf: string;
-  /** Whom the engine's own name server asks. Absent: it has none, because it uses the network of the host. */
+  /** Upstreams for the engine's embedded DNS server. Undefined on the host network, which has none. */
   readonly nameServers?: readonly string[] | undefined;
-  /** Names for its `/etc/hosts`, because it asks other name servers. */
+  /** Entries for `/etc/hosts`, for a container that does not use Skep's name servers. */
   readonly hosts?: readonly { readonly name: string; readonly address: string }[] | undefined;
 }
 
-/** A port of the host that leads to a container. Only hosts of the cluster reach it. */
+/** A host port forwarded to a container. Reachable only from cluster hosts. */
 export interface LocalPort {
   readonly containerPort: number;
   readonly hostPort: number;
   readonly protocol: Protocol;
 }
 
-/** A container that is on this host now, or is just being made in its place. */
+/** A container that exists on this host or is being created. */
 export interface LocalContainer extends Newcomer {
   /** Undefined for a task. */
   readonly instance?: { readonly guid: string; readonly index: number } | undefined;
@@ -76,46 +76,49 @@ export interface LocalContainer extends Newcomer {
 
 export interface Finishing {
   readonly signal: AbortSignal;
-  /** Asks whether a request of a route is open that began so long ago, and how long to wait for it. Absent: none counts. */
+  /**
+   * Checks whether a routed request at least `stoppingForMs` old is still open, and how long to wait for it. If
+   * undefined, requests are not awaited.
+   */
   readonly requests?:
     | ((stoppingForMs: number) => Promise<{ readonly isOpen: boolean; readonly waitMs: number }>)
     | undefined;
 }
 
 export interface Router {
-  /** New containers get a place. False: this host has no service addresses. */
+  /** Whether service networking is active on this host. */
   readonly isOn: boolean;
   /** New containers with a network of their own are bound to their addresses. */
   readonly bindsAddresses: boolean;
-  /** Why the kernel cannot bind them. */
+  /** Why the kernel cannot bind container addresses. */
   readonly unbound?: string | undefined;
   /**
-   * Chooses a network and an address for a new container. Undefined: this host has no service addresses, so the
-   * container goes to the default network of the engine. Throws when the engine does not answer.
+   * Chooses a network and address for a new container. Returns undefined if service networking is off, so the engine's
+   * default network is used. Throws if the engine does not respond.
    */
   place(newcomer: Newcomer, options: { readonly signal: AbortSignal }): Promise<Place | undefined>;
   /**
-   * Receives all containers of the cell, each time one of them begins, ends or changes. The first time is when the
-   * engine has listed them and a server has said what they may do. Until then, the rules of an earlier agent are right.
+   * Receives all of the cell's containers whenever one starts, exits or changes. First called once the engine has
+   * listed them and a server has sent their permissions. Until then, the previous agent's rules stay in place.
    */
   holds(containers: readonly LocalContainer[]): void;
-  /** The engine may have started again. Then it has changed the firewall. */
+  /** Call when the engine may have restarted, which changes the firewall. */
   engineFound(): void;
   /** A part of the list of services arrived from a server. */
   take(server: string, message: ServicesMessage): void;
   /** The connection with a server has ended. */
   lost(server: string): void;
-  /** What servers must hear: which revision is in force, and which neighbours are silent. */
+  /** The status reported to servers: the applied revision and the unresponsive neighbours. */
   readonly routing: Routing;
   onRouting(changed: () => void): void;
-  /** Waits until a container that gets no new connections has finished its requests, but not for ever. */
+  /** Waits, up to a time limit, for a container to drain its open requests. */
   finish(instanceGuid: string, how: Finishing): Promise<void>;
-  /** Finds the programs of this host that have some ports. Those that Skep itself holds are free. */
+  /** Finds the local programs that are using these ports. Ports held by Skep count as free. */
   listeners(
     ports: readonly WantedPort[],
     options: { readonly signal: AbortSignal },
   ): Promise<ListenersAnswer>;
-  /** Counts the open TCP connections to each instance. It reads them all, so call it only when somebody asks. */
+  /** Counts open TCP connections per instance. Reads all connections, so call it only on demand. */
   connections(options: { readonly signal: AbortSignal }): Promise<ConnectionsAnswer>;
   /** What keeps services from working on this host. */
   readonly troubles: readonly HostProblem[];
@@ -134,7 +137,7 @@ interface EngineAnswer {
 
 /** Throws `Unavailable` when the engine does not answer. */
 export interface EngineNetworks {
-  /** Why the rules of this host cannot lead to containers of this engine. Undefined: they can. */
+  /** Returns why the rules cannot route to this engine's containers, or undefined if they can. */
   obstacle(options: { readonly signal: AbortSignal }): Promise<string | undefined>;
   networks(options: { readonly signal: AbortSignal }): Promise<EngineAnswer>;
   createNetwork(network: AppNetwork, options: { readonly signal: AbortSignal }): Promise<void>;

@@ -1,7 +1,4 @@
-/**
- * The published ports of all services on this host. Skep holds each one before the rules lead connections to it: see
- * held-ports.ts.
- */
+/** Tracks all services' published ports on this host. Skep holds each port before forwarding it; see held-ports.ts. */
 import type { ListenersAnswer, WantedPort } from '../api/networking/listener-shapes.ts';
 import type { ListedService } from '../api/networking/service-list.ts';
 import type { Clock } from '../base/clock.ts';
@@ -16,14 +13,14 @@ import type { ServiceList } from './list.ts';
 
 export interface PublishedPorts {
   /**
-   * Ports (`tcp . 8080`) that the rules may answer. The same object until one more or less is free. Undefined until Skep
-   * has tried to hold them: until then the rules of an earlier agent are right.
+   * The ports (`tcp . 8080`) that the rules may forward. The set is replaced only when it changes. Undefined until Skep
+   * has tried to hold them; the previous agent's rules apply until then.
    */
   readonly free: ReadonlySet<string> | undefined;
   readonly troubles: readonly HostProblem[];
-  /** Those of the ports that programs other than Skep have. */
+  /** Returns which of these ports other programs are using. */
   taken(ports: readonly WantedPort[], options: { readonly signal: AbortSignal }): Promise<ListenersAnswer>;
-  /** Looks again soon. */
+  /** Schedules another check. */
   wake(): void;
   /** Resolves when the signal has aborted. */
   readonly done: Promise<void>;

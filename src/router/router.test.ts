@@ -43,7 +43,7 @@ function start(): Router {
   });
 }
 
-/** A router whose rules are in force. */
+/** Starts a router and waits until its rules are applied. */
 async function running(): Promise<Router> {
   const router = start();
   router.holds([]);
@@ -66,7 +66,7 @@ test('leaves the rules of an earlier agent alone until it knows the list and the
   expect(router.routing).toEqual({ revision: 7, epoch: 0, silent: [] });
 });
 
-test('greets a container only when it runs, because a failed ARP request would refuse its first clients', async () => {
+test('probes a container only once it is running, since a failed ARP request would fail its first clients', async () => {
   const router = await running();
   const placing = router.place(newcomer, stop);
   await clock.advance(3_000);
@@ -79,7 +79,7 @@ test('greets a container only when it runs, because a failed ARP request would r
   expect(kernel.greeted).toEqual([address]);
 });
 
-test('makes one transaction of a burst, and confirms its last revision', async () => {
+test('coalesces a burst of updates into one transaction and confirms the last revision', async () => {
   const router = await running();
   const heard: number[] = [];
   router.onRouting(() => heard.push(router.routing.revision));
@@ -108,7 +108,7 @@ test('confirms a revision only when HAProxy has its instances too', async () => 
   expect(router.routing.revision).toBe(8);
 });
 
-test('loads everything again when the kernel refuses a change', async () => {
+test('reloads the full ruleset when the kernel rejects a change', async () => {
   const router = await running();
   kernel.refusals = 1;
   world.tells(8, cells, [listedService([listedInstance(1, 'there')])]);
@@ -117,7 +117,7 @@ test('loads everything again when the kernel refuses a change', async () => {
   expect([router.routing.revision, router.troubles]).toEqual([8, []]);
 });
 
-test('says why it is off, confirms nothing, and goes on when the kernel does', async () => {
+test('reports the error and confirms no revision until the kernel accepts rules again', async () => {
   const router = await running();
   kernel.refusals = 4;
   world.tells(8, cells, []);
@@ -128,7 +128,7 @@ test('says why it is off, confirms nothing, and goes on when the kernel does', a
   expect([router.isOn, router.routing.revision, router.troubles]).toEqual([true, 8, []]);
 });
 
-test('looks again for a program that is missing', async () => {
+test('checks again for a missing program', async () => {
   kernel.missing = 'nft is not installed';
   const router = start();
   await clock.advance(100);
@@ -151,7 +151,7 @@ test('refuses a range that the host routes elsewhere', async () => {
   expect([kernel.loaded, kernel.prepared]).toEqual([[], 0]);
 });
 
-test('brings flushed rules back at once, and what belongs to them', async () => {
+test('restores flushed rules and their routes immediately', async () => {
   await running();
   kernel.flush();
   await clock.advance(50);
@@ -168,7 +168,7 @@ test('restores the fences before the rules that forward traffic', async () => {
   expect([loadedBefore, kernel.loaded.length]).toEqual([[1], 2]);
 });
 
-test('gives a container its place when its rules are in force', async () => {
+test("returns a container's address once its rules are applied", async () => {
   const router = await running();
   const placing = router.place({ ...newcomer, egress: [] }, { signal: stop.signal });
   await clock.advance(100);
@@ -185,7 +185,7 @@ test('gives a container its place when its rules are in force', async () => {
   expect(kernel.loaded).toHaveLength(2);
 });
 
-test('gives a container its place only when the rules lead to the server of its names', async () => {
+test("returns a container's address only once its DNS server is in the rules", async () => {
   const router = await running();
   const started = Promise.withResolvers<void>();
   world.namesSettle = () => started.promise;
@@ -197,7 +197,7 @@ test('gives a container its place only when the rules lead to the server of its 
   expect(await placing).toContain('name-ports { "skep-1" . 198.19.128.50 : 31400');
 });
 
-test('gives no place when no server sends the list, and waits for it only once', async () => {
+test('allocates no address without a service list, and waits for the list only once', async () => {
   const router = start();
   router.holds([]);
   const placing = router.place(newcomer, { signal: stop.signal });
@@ -206,7 +206,7 @@ test('gives no place when no server sends the list, and waits for it only once',
   expect(await router.place(newcomer, { signal: stop.signal })).toBeUndefined();
 });
 
-test('sends nothing more to a host that falls silent, and forgets its connections', async () => {
+test('stops routing to an unresponsive host and deletes its conntrack entries', async () => {
   const router = await running();
   world.fallSilent('there');
   expect(router.routing.silent).toEqual(['there']);
@@ -215,7 +215,7 @@ test('sends nothing more to a host that falls silent, and forgets its connection
   expect(kernel.forgotten).toEqual([{ kind: 'host', address: '10.0.0.2' }]);
 });
 
-test('forgets the connections of a container that has ended, and of a UDP instance that is gone', async () => {
+test('deletes the conntrack entries of an exited container and a removed UDP instance', async () => {
   const ports = [{ containerPort: 53, hostPort: 30_001, protocol: 'udp' as const }];
   const router = await running();
   router.holds([localContainer('x', '198.19.128.9')]);
@@ -237,7 +237,7 @@ test('forgets the connections of a container that has ended, and of a UDP instan
   ]);
 });
 
-test('leaves a published port to the program that listens there, and names it', async () => {
+test('skips a published port that another program uses, and reports that program', async () => {
   const publish = [{ hostPort: 8080, containerPort: 5432, protocol: 'tcp' as const }];
   kernel.heard = [{ protocol: 'tcp', address: '0.0.0.0', port: 8080, program: 'nginx' }];
   const router = await running();
@@ -251,7 +251,7 @@ test('leaves a published port to the program that listens there, and names it', 
   expect(kernel.loaded.at(-1)).toContain('tcp . 8080 : goto tcp-host-2');
 });
 
-test('waits for the connections to a container, but not for long', async () => {
+test("waits up to two seconds for a container's connections to close", async () => {
   const router = await running();
   router.holds([localContainer('x', '198.19.128.9')]);
   kernel.openToEach = 1;
@@ -267,7 +267,7 @@ test('waits for the connections to a container, but not for long', async () => {
   await router.finish('x', { signal: stop.signal });
 });
 
-test('tells which ports other programs have, but not those that Skep holds itself', async () => {
+test('reports ports used by other programs, but not those that Skep holds', async () => {
   const tcp = { protocol: 'tcp' as const };
   const router = await running();
   const publish = [{ hostPort: 8080, containerPort: 5432, ...tcp }];
@@ -305,7 +305,7 @@ test('counts the connections to instances', async () => {
   expect(await router.connections({ signal: stop.signal })).toEqual({ instances: { x: 3, y: 0 } });
 });
 
-test('leaves the newest rules for the next start of the host', async () => {
+test('saves the latest rules for the next boot', async () => {
   const router = await running();
   world.tells(8, cells, []);
   await clock.advance(50);
@@ -330,7 +330,7 @@ test('restarts Docker after a flush, at most once in ten minutes', async () => {
   expect(restarts).toBe(2);
 });
 
-test('reports the flushed rules of Docker until that has restarted', async () => {
+test("reports Docker's flushed rules until Docker restarts", async () => {
   const router = await running();
   const heard: string[][] = [];
   router.onTroubles(() => heard.push(router.troubles.map(({ code }) => code)));

@@ -1,6 +1,6 @@
 /**
- * Keeps the rules of the kernel equal to what the router knows. A burst of changes becomes one transaction. Rules that
- * somebody has flushed are loaded again at once.
+ * Keeps the nftables rules in sync with the router's state. Bursts of changes become one transaction, and flushed rules
+ * are reloaded immediately.
  */
 
 import type { Clock } from '../base/clock.ts';
@@ -25,11 +25,11 @@ export interface RuleKeeperOptions {
   readonly rng: Rng;
   readonly log: Log;
   readonly signal: AbortSignal;
-  /** Undefined: not all is known yet. Until then the rules of an earlier agent are right. */
+  /** Returns undefined until all inputs are known. The previous agent's rules stay in place until then. */
   facts(): HostFacts | undefined;
-  /** `off` or `docker.areLost` has changed. */
+  /** Called when `off` or `docker.areLost` changes. */
   onTurn(): void;
-  /** The rules now follow these facts. */
+  /** Called once the rules for these inputs are applied. */
   onInForce(facts: HostFacts): void;
 }
 
@@ -55,9 +55,9 @@ export class RuleKeeper {
   #unbound: string | undefined;
   /** The range for which this host is prepared. */
   #range: string | undefined;
-  /** The table has what `#rules` has, unless somebody flushed it. */
+  /** True if the kernel's table matches `#rules`, barring a flush. */
   #isLoaded = false;
-  /** Somebody has flushed the rules, and maybe also what network.sh adds to them. */
+  /** True after an external flush, which may also have removed what network.sh adds. */
   #isFlushed = false;
   #isSaved = true;
   #before: HostFacts | undefined;
@@ -123,12 +123,12 @@ export class RuleKeeper {
     return this.#checked.promise;
   }
 
-  /** What `facts` returns has changed. */
+  /** Call when the result of `facts` has changed. */
   wake(): void {
     this.#loop.wake();
   }
 
-  /** Resolves when rules for all that is known now are in force, or `off` says why not. */
+  /** Resolves once rules for the current state are applied, or `off` explains why they are not. */
   async settled(): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#waiting.push(resolve);
@@ -181,7 +181,7 @@ export class RuleKeeper {
       throw error;
     } finally {
       this.#checked.resolve();
-      // Before the first list nothing is in force, and nobody waits for it.
+      // Release waiters even if there is no list to apply yet.
       this.#release(waiting);
     }
   }
@@ -200,7 +200,7 @@ export class RuleKeeper {
     this.#options.onTurn();
   }
 
-  /** Returns why this host cannot have the range. */
+  /** Sets up the address range. Returns the reason if this host cannot use it. */
   async #prepare(range: string): Promise<string | undefined> {
     const { kernel, signal } = this.#options;
     if (range === this.#range) return undefined;
@@ -242,7 +242,7 @@ export class RuleKeeper {
     }
     onInForce(now);
     if (!this.#isSaved) this.#saving.wake();
-    // A new container wakes it too, by its interface.
+    // A new container's interface also wakes this loop.
     if (now.networks !== before?.networks) this.#bridges.wake();
     if (isWhole || [...differences.keys()].some(isOfBinding)) this.#claims.wake();
     // A container may have started, which changes no rule.
@@ -303,7 +303,9 @@ export class RuleKeeper {
     }
   }
 
-  /** Changes continue while the text is made. If they never stop, it is made in one piece. */
+  /**
+   * Renders the rules in slices, retrying if they change meanwhile. If they keep changing, renders them synchronously.
+   */
   async #textToSave(signal: AbortSignal): Promise<string> {
     for (let tries = 0; tries < saveTries; tries++) {
       this.#isSaved = true;

@@ -71,7 +71,7 @@ function listOf(homes: readonly string[]) {
   };
 }
 
-test('a neighbour without power is silent until it answers again', async () => {
+test('marks a powered-off neighbour as silent until it responds again', async () => {
   const list = listOf(['b']);
   const watch = watchNeighbours({ cellId: 'a' as CellId, list, ask, clock, signal: life.signal });
   const told: string[] = [];
@@ -84,7 +84,7 @@ test('a neighbour without power is silent until it answers again', async () => {
   expect(told).toEqual(['b', '']);
 });
 
-/** Watches b and c over a line whose round trip the test sets. */
+/** Watches b and c over a link with a configurable round-trip time. */
 function overSlowLine(roundTripMs: () => number) {
   const line = { open: 0, told: [] as string[] };
   const slow: AskHost = (address, answered) => {
@@ -106,14 +106,14 @@ function overSlowLine(roundTripMs: () => number) {
   return line;
 }
 
-test('a line that becomes slow makes no host silent', async () => {
+test('does not mark hosts as silent when latency rises', async () => {
   let roundTripMs = 60;
   const line = overSlowLine(() => roundTripMs);
   for (roundTripMs of [60, 160, 260, 500, 800, 1_100, 60]) await clock.advance(5_000);
   expect(line.told).toEqual([]);
 });
 
-test('behind a slow line, a host without power is silent within a second, and the questions to it end', async () => {
+test('detects a powered-off host within a second on a slow link, without leaking probes', async () => {
   const line = overSlowLine(() => 200);
   await clock.advance(3_000);
   dead.add('b');
@@ -125,7 +125,7 @@ test('behind a slow line, a host without power is silent within a second, and th
   expect(line.open).toBe(0);
 });
 
-test('when no neighbour answers, this host goes on with all of them, but tells the servers', async () => {
+test('keeps routing to all neighbours if none respond, but reports them to the servers', async () => {
   const list = listOf(['b']);
   const watch = watchNeighbours({ cellId: 'a' as CellId, list, ask, clock, signal: life.signal });
   await clock.advance(1_000);
@@ -134,7 +134,7 @@ test('when no neighbour answers, this host goes on with all of them, but tells t
   expect([[...watch.silent], watch.unanswered]).toEqual([[], ['b', 'c']]);
 });
 
-test('nobody is asked while all instances are here, or after the agent has stopped', async () => {
+test('sends no probes while all instances are local, or after the agent stops', async () => {
   const list = listOf(['a']);
   const watch = watchNeighbours({ cellId: 'a' as CellId, list, ask, clock, signal: life.signal });
   expect(clock.pendingTimers).toBe(0);
@@ -154,7 +154,7 @@ test('nobody is asked while all instances are here, or after the agent has stopp
 const hosts = Array.from({ length: 100 }, (_, place) => `h-${String(place).padStart(3, '0')}`);
 const serving = hosts.slice(0, 3);
 
-/** What is sent between two hosts is lost when one of them has no power. */
+/** Drops messages while either host is powered off. */
 function wire(socket: Socket, ...ends: readonly string[]): Socket {
   const { messages, closed } = socket;
   return {
@@ -187,7 +187,7 @@ function startServer(server: string) {
   return createDispatcher({ replica, bbs, clusterId: 'c', server, clock, rng: seededRng(1), log: silentLog });
 }
 
-test('of 100 hosts, all send nothing more to one without power within a second, also if it was a server', async () => {
+test('a 100-host cluster stops routing to a powered-off host within a second, even if it was a server', async () => {
   const servers = new Map(serving.map((host) => [host, startServer(host)]));
   const cells = hosts.map((host) => {
     const common = { clock, log: silentLog, signal: life.signal };

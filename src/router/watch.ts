@@ -1,6 +1,6 @@
 /**
- * Notices within a second that a neighbour has lost its power. It asks the kernel of the other host, not its agent: the
- * rules there answer, past any firewall, also while no process of Skep runs.
+ * Detects within a second that a neighbour has lost power. Probes are answered by the neighbour's nftables rules rather
+ * than its agent, so they bypass its firewall and work even when Skep is not running.
  */
 import { connect } from 'node:net';
 import { neighboursOf } from '../api/networking/neighbours.ts';
@@ -14,21 +14,20 @@ import type { ServiceList } from './list.ts';
 import type { Neighbours } from './parts.ts';
 
 const everyMs = 150;
-/** A question stays open for 2 s. So a slow line delays the answers, but they still come every 150 ms. */
+/** Each probe stays open for 2 s, so on a slow link responses are delayed but still arrive every 150 ms. */
 const openRounds = 14;
 
 export interface NeighbourWatch extends Neighbours {
   /**
-   * All neighbours that do not answer, for the servers. `silent` has none of them when it may be this host that is cut
-   * off.
+   * All unresponsive neighbours, for reporting to the servers. `silent` omits them if this host may be the one cut off.
    */
   readonly unanswered: readonly CellId[];
 }
 
-/** `alive`: the host answers. `unasked`: this host could not ask. */
+/** `alive` means the host responded, and `unasked` that the probe could not be sent. */
 type Answer = 'alive' | 'unasked';
 
-/** Asks once, and calls back if there is an answer. Returns a function that ends the question. */
+/** Sends one probe and calls back if there is a result. Returns a function that cancels the probe. */
 export type AskHost = (address: string, answered: (answer: Answer) => void) => () => void;
 
 export interface WatchOptions {
@@ -48,7 +47,7 @@ class Watch implements NeighbourWatch {
   readonly #options: WatchOptions;
   readonly #silence = new Silence();
   readonly #listeners: (() => void)[] = [];
-  /** For each of the last rounds, what ends its questions. */
+  /** The cancel functions for each recent round of probes. */
   readonly #rounds: (() => void)[][] = [];
   #neighbours: readonly CellId[] = [];
   #timer: Timer | undefined;
@@ -120,7 +119,7 @@ function hasOthers({ services }: KnownServices, cellId: CellId): boolean {
   return false;
 }
 
-/** A refusal is an answer. */
+/** A refused connection also proves that the host is up. */
 export const askHost: AskHost = (address, answered) => {
   const question = connect({ port: alivePort, host: address, autoSelectFamily: false });
   question.once('connect', () => {

@@ -6,7 +6,7 @@ import { SkepError } from '../base/core/errors.ts';
 import type { CellId } from '../model/ids.ts';
 import { askCells, toEach } from './ask-cell.ts';
 
-/** Each cell says its text after its time. A cell without a text has no link. */
+/** Each cell replies with `text` after `afterMs`. A cell without `text` is not connected. */
 function ask(cells: readonly { afterMs: number; text?: string }[]) {
   const clock = virtualClock();
   const stop = new AbortController();
@@ -38,7 +38,7 @@ function ask(cells: readonly { afterMs: number; text?: string }[]) {
 const many = (count: number, afterMs: number) =>
   Array.from({ length: count }, () => ({ afterMs, text: 'true' }));
 
-test('each cell has an answer or a reason, in the order of the questions', async () => {
+test('returns an answer or a failure reason for each cell, in request order', async () => {
   const { clock, replies } = ask([
     { afterMs: 900, text: 'true' },
     { afterMs: 9_000, text: 'true' },
@@ -61,14 +61,14 @@ test('each cell has an answer or a reason, in the order of the questions', async
   });
 });
 
-test('at most 64 cells are asked at once, and the others in turn', async () => {
+test('queries at most 64 cells at a time', async () => {
   const { clock, streams, replies } = ask(many(200, 100));
   await clock.advance(400);
   expect((await replies).answers).toHaveLength(200);
   expect(streams).toEqual({ open: 0, most: 64, ever: 200 });
 });
 
-test('the deadline is for all together, and a cell that was not asked is named', async () => {
+test('applies one deadline to all cells, and reports those that were skipped', async () => {
   const { clock, streams, replies } = ask(many(129, 2_000));
   await clock.advance(3_000);
   const { answers, silent } = await replies;
@@ -77,7 +77,7 @@ test('the deadline is for all together, and a cell that was not asked is named',
   expect(silent.at(-1)?.why).toBe('the host was skipped because the request timed out on other hosts');
 });
 
-test('when the caller leaves, the streams close and no more cells are asked', async () => {
+test('aborting closes the streams and stops further queries', async () => {
   const { clock, stop, streams, replies } = ask(many(100, 2_000));
   await clock.advance(100);
   stop.abort(new Error('left'));

@@ -1,4 +1,4 @@
-/** Asks cells the questions of `cellQuestions`, each over a stream of its own. The answer is one frame. */
+/** Sends `cellQuestions` queries to cells, each over its own stream. The response is a single frame. */
 import type { z } from 'zod';
 import {
   cellQuestions,
@@ -15,7 +15,7 @@ import type { CellId } from '../model/ids.ts';
 import { parseReasons } from '../model/quoted-options.ts';
 import type { ApiContext, Dispatcher } from './context.ts';
 
-/** With the rest of the work, the user gets the answer within 2 s. */
+/** Leaves enough time to respond to the user within 2 s. */
 const answerDeadlineMs = 1_500;
 /** Each question opens a connection to this server. */
 const questionsAtOnce = 64;
@@ -24,7 +24,7 @@ export interface Asking extends Pick<ApiContext, 'clock'> {
   readonly dispatcher: Pick<Dispatcher, 'openStream'>;
 }
 
-/** Throws the refusal of the cell, `Timeout` when it is too late, and the reason of the signal. */
+/** Throws the cell's error, `Timeout`, or the signal's abort reason. */
 export async function askCell<N extends QuestionName>(
   { dispatcher, clock }: Asking,
   cellId: CellId,
@@ -33,7 +33,7 @@ export async function askCell<N extends QuestionName>(
   signal: AbortSignal,
   deadlineMs: number = answerDeadlineMs,
 ): Promise<QuestionAnswer<N>> {
-  // The compiler cannot see that each name has its own row here.
+  // The compiler cannot correlate the name with its table entry.
   const { request, answer } = cellQuestions[name] as Question<unknown>;
   const late = (): SkepError =>
     new SkepError('Timeout', `the host did not respond within ${deadlineMs / 1_000} s`);
@@ -52,15 +52,15 @@ export async function askCell<N extends QuestionName>(
   });
 }
 
-/** Both lists have the order of the questions. */
+/** Both lists are in request order. */
 interface Replies<Asked, Answer> {
   /** `at`: when the answer came. */
   readonly answers: (Asked & { readonly answer: Answer; readonly at: number })[];
-  /** These refused, were too late, or sent what this release cannot read. */
+  /** Cells that returned an error, timed out, or sent a response that this release cannot parse. */
   readonly silent: (Asked & { readonly why: string })[];
 }
 
-/** Asks many cells, a bounded number at once. The deadline is for all together. Throws only the reason of the signal. */
+/** Queries many cells with bounded concurrency and one shared deadline. Throws only if the signal aborts. */
 export async function askCells<
   N extends QuestionName,
   Asked extends { readonly cellId: CellId; readonly params: QuestionParams<N> },
@@ -126,7 +126,7 @@ function readAs<T>(schema: z.ZodType<T>, payload: Uint8Array): T {
   throw new SkepError('Unavailable', "this Skep version cannot parse the host's response");
 }
 
-/** Undefined when the text is not JSON. The schema then refuses it. */
+/** Returns undefined for invalid JSON, which the schema then rejects. */
 function parsedJson(payload: Uint8Array): unknown {
   try {
     return parseReasons(new TextDecoder().decode(payload));

@@ -1,4 +1,4 @@
-/** Cells that are away: which they are, why, and how far their records can be trusted. */
+/** Which cells are down, why, and how far their records can be trusted. */
 
 import type { AwayCell } from '../api/cells/cell-shapes.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -31,7 +31,7 @@ export function isAwaitedCell(state: ClusterState, cellId: CellId): boolean {
   return member !== undefined && isAwaited(member);
 }
 
-/** Whether all those cells still have time to find the restored store. */
+/** Whether all of these cells are still within their grace period to reconnect after a restore. */
 export const haveTimeToReturn = (state: ClusterState, cellIds: readonly CellId[], now: Millis): boolean =>
   cellIds.every((cellId) => {
     const member = memberOf(state, cellId);
@@ -39,8 +39,8 @@ export const haveTimeToReturn = (state: ClusterState, cellIds: readonly CellId[]
   });
 
 /**
- * An instance as an answer should show it. After a restore, a record says what ran before. Until its cell connects, or
- * the brain has looked, nobody knows whether it still runs, so it is shown as suspect.
+ * An instance as the API should show it. After a restore, its record may be stale, so it is shown as suspect until its
+ * cell connects or the brain has checked it.
  */
 export function asKnown(state: ClusterState, lrp: ActualLrp): ActualLrp {
   const { cellId, presence } = lrp;
@@ -48,7 +48,7 @@ export function asKnown(state: ClusterState, lrp: ActualLrp): ActualLrp {
   return isAwaitedCell(state, cellId) ? { ...lrp, presence: 'SUSPECT' } : lrp;
 }
 
-/** How many instances the records call running, although `asKnown` shows them as suspect. */
+/** How many instances are recorded as running but shown as suspect by `asKnown`. */
 export function unheardRunning(state: ClusterState): number {
   if (state.restored === undefined) return 0;
   let count = 0;

@@ -8,7 +8,7 @@ const put = (key: string, compare = true): Mutation => ({
   puts: [{ key, value: 'x' }],
 });
 
-/** A store that answers each commit when told to. */
+/** A store whose commits complete only when the test calls `answer`. */
 function slowStore() {
   const batches: (readonly Mutation[])[] = [];
   const answers: ((error?: Error) => void)[] = [];
@@ -26,7 +26,7 @@ function slowStore() {
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const signal = new AbortController().signal;
 
-test('what arrives in one tick, and while a commit is under way, goes together', async () => {
+test('batches mutations that arrive in the same tick or during a commit', async () => {
   const store = slowStore();
   const queue = commitQueue(store, signal);
   const first = [queue.commit(put('a')), queue.commit(put('b'))];
@@ -55,7 +55,7 @@ test('two reports about one key are never in the same transaction, and stay in o
   expect(store.batches.map((b) => b.map((m) => m.puts[0]?.key))).toEqual([['a', 'b'], ['a']]);
 });
 
-test('at most 250 go in one commit', async () => {
+test('limits a commit to 250 mutations', async () => {
   const store = slowStore();
   const queue = commitQueue(store, signal);
   for (let i = 0; i < 251; i++) void queue.commit(put(`k${i}`));
@@ -65,7 +65,7 @@ test('at most 250 go in one commit', async () => {
   expect(store.batches.map((b) => b.length)).toEqual([250, 1]);
 });
 
-test('a failing commit fails its own items, and the next ones go on', async () => {
+test('a failed commit rejects only its own items', async () => {
   const store = slowStore();
   const queue = commitQueue(store, signal);
   const lost = queue.commit(put('a'));
@@ -78,7 +78,7 @@ test('a failing commit fails its own items, and the next ones go on', async () =
   expect(await kept).toMatchObject({ committed: true });
 });
 
-test('a queue that grows without end is refused with Busy', async () => {
+test('rejects with Busy when the queue is full', async () => {
   const queue = commitQueue(slowStore(), signal);
   for (let i = 0; i < 50_000; i++) void queue.commit(put(`k${i}`));
   await expect(queue.commit(put('one-more'))).rejects.toMatchObject({ code: 'Busy' });

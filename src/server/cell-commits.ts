@@ -1,6 +1,6 @@
 /**
- * Writes the reports of cells to the store. Reports that come while a write is in progress are joined in the next one, because
- * 250,000 reports must not be 250,000 transactions. A few writes run at a time, but never two for the same key.
+ * Writes cell reports to the store. Reports that arrive during a write are batched into the next one, so that 250,000
+ * reports do not take 250,000 transactions. A few writes run concurrently, but never two for the same key.
  */
 import { SkepError } from '../base/core/errors.ts';
 import type { Bbs, Mutation, MutationOutcome } from '../store/bbs.ts';
@@ -8,13 +8,13 @@ import type { Bbs, Mutation, MutationOutcome } from '../store/bbs.ts';
 const maxBatchItems = 250;
 const maxWaitingItems = 50_000;
 const maxBatches = 4;
-/** This many reports fill all writes that may run at once. */
+/** The number of reports that fills all concurrent writes. */
 export const reportsAtOnce = maxBatches * maxBatchItems;
 
 export interface CommitQueue {
   /**
-   * Writes a mutation, together with others. Throws `Busy` when too many wait, and the errors of the store. After an
-   * error of the store, the write may have happened.
+   * Commits a mutation as part of a batch. Throws `Busy` if the queue is full, or a store error, after which the write
+   * may still have succeeded.
    */
   commit(mutation: Mutation): Promise<MutationOutcome>;
 }
@@ -35,7 +35,7 @@ export function commitQueue(bbs: Pick<Bbs, 'commit'>, signal: AbortSignal): Comm
   /** Starts as many writes as are allowed. */
   function fill(): void {
     fillsSoon = false;
-    // A second write starts only when it is full. A few reports wait for the first write and then go together.
+    // Start a concurrent write only for a full batch. A partial batch waits for the running writes to finish.
     while (waiting.length >= (batches === 0 ? 1 : maxBatchItems) && batches < maxBatches) {
       const { batch, rest } = nextBatch(waiting, busy);
       if (batch.length === 0) return;
@@ -64,7 +64,7 @@ export function commitQueue(bbs: Pick<Bbs, 'commit'>, signal: AbortSignal): Comm
         waiting.push({ mutation, resolve, reject });
         if (fillsSoon || batches >= maxBatches) return;
         fillsSoon = true;
-        // Reports that arrive in the same turn of the event loop go together.
+        // Batch the reports that arrive in the same event loop turn.
         void Promise.resolve().then(fill);
       });
     },
@@ -72,8 +72,8 @@ export function commitQueue(bbs: Pick<Bbs, 'commit'>, signal: AbortSignal): Comm
 }
 
 /**
- * Takes from the front. A mutation waits for a later batch when it shares a key with an earlier one, or with a write
- * in progress. It looks only as far as needed, because the queue can be long.
+ * Takes a batch from the front of the queue. Defers a mutation that shares a key with an earlier one or with a write in
+ * progress. Scans only as far as needed, because the queue can be long.
  */
 function nextBatch(
   waiting: readonly Waiting[],

@@ -25,7 +25,7 @@ function bench() {
   return { clock, journal, runs, lines };
 }
 
-test('few lines are written each by itself, and nothing is summed up', async () => {
+test('writes events individually, with no summary, below the limit', async () => {
   const { clock, runs, lines } = bench();
   expect(runs(0)).toHaveLength(1);
   expect(JSON.parse(runs(1)[0]?.value ?? '')).toMatchObject({ subject: 'web/1', cellId: 'cell-1' });
@@ -33,7 +33,7 @@ test('few lines are written each by itself, and nothing is summed up', async () 
   expect(lines()).toEqual([]);
 });
 
-test('of a mass start the first 500 have a line, and one tells how many more there were', async () => {
+test('writes the first 500 events of a burst and one summary for the rest', async () => {
   const { clock, runs, lines } = bench();
   const puts = Array.from({ length: 2_000 }, (_, index) => runs(index)).flat();
   expect(puts).toHaveLength(500);
@@ -44,7 +44,7 @@ test('of a mass start the first 500 have a line, and one tells how many more the
   expect(runs(0)).toHaveLength(1);
 });
 
-test('many of one kind leave another kind its lines', () => {
+test('limits each event type separately', () => {
   const { journal, runs } = bench();
   for (let index = 0; index < 600; index++) runs(index);
   const crash = { type: 'instance.crashed', subject: 'web/1', message: 'exit 1' } as const;

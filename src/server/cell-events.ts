@@ -1,6 +1,6 @@
 /**
- * Events for the reports of cells. The event log holds 10,000 lines, so the start of 250,000 instances must not
- * push out everything else. If there are too many lines of one kind, one line gives the number of the others.
+ * Rate-limits events from cell reports. The event log holds 10,000 entries, and starting 250,000 instances must not
+ * evict everything else. Excess events of each type are replaced by one summary with their count.
  */
 import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf } from '../base/core/errors.ts';
@@ -13,16 +13,16 @@ import { encode } from '../store/core/codec.ts';
 import { eventKey } from '../store/core/keys.ts';
 import type { CommitQueue } from './cell-commits.ts';
 
-/** How many lines of one kind are written within `windowMs`. */
+/** Maximum number of events per type within `windowMs`. */
 const linesMax = 500;
 const windowMs = 5_000;
 
 export type CellLine = Pick<ClusterEvent, 'type' | 'subject' | 'message' | 'cause' | 'requestId'>;
 
 export interface CellEvents {
-  /** The line as part of the write that it describes. Empty when the line is only counted. */
+  /** Returns the event's puts, to commit with the change it describes. Empty if the event is over the limit. */
   puts(cellId: CellId, line: CellLine): Put[];
-  /** Drops the counts that were not written yet. */
+  /** Discards pending summaries. */
   close(): void;
 }
 
@@ -31,11 +31,11 @@ export interface CellEventsOptions {
   readonly clock: Clock;
   readonly rng: Rng;
   readonly log: Log;
-  /** The name of this server, which is the subject of the summary lines. */
+  /** This server's name, used as the subject of summary events. */
   readonly server: string;
 }
 
-/** The lines of one kind within the window. */
+/** Counts for one event type in the current window. */
 interface Tally {
   own: number;
   more: number;

@@ -1,6 +1,6 @@
 /**
- * Turns a report of a cell into a write: read the records, decide, and write with a comparison. If a record has changed
- * in the meantime, it reads and decides again.
+ * Turns a cell's report into a conditional write. If a record has changed in the meantime, rereads it and decides
+ * again.
  */
 
 import type { Clock } from '../base/clock.ts';
@@ -28,11 +28,11 @@ export interface CellContext {
   readonly vault?: Vault | undefined;
   readonly commits: CommitQueue;
   readonly events: CellEvents;
-  /** To ask other cells. */
+  /** For querying other cells. */
   readonly dispatcher: Asking['dispatcher'];
   /** Receives the presence of the cell before it is written. */
   readonly onPresence?: ((presence: CellPresence) => void) | undefined;
-  /** Reports about instances that are being handled, by their text. */
+  /** In-flight instance reports, keyed by their text. */
   readonly reports: Map<string, Promise<void>>;
   readonly clock: Clock;
   readonly rng: Rng;
@@ -40,7 +40,7 @@ export interface CellContext {
   readonly signal: AbortSignal;
 }
 
-/** A record as it was read. 'corrupt': it exists, but cannot be read. */
+/** A record as read from the store, or 'corrupt' if it exists but cannot be decoded. */
 export type Slot<T> = Versioned<T> | 'corrupt' | undefined;
 
 export type Decision =
@@ -52,20 +52,20 @@ export type Decision =
 export interface Report<R> {
   /** What the report is about, for messages. */
   readonly subject: string;
-  /** The records in this server's copy, which may be old. */
+  /** The records from this server's replica, which may be stale. */
   cached(): R;
-  /** The same records, read from a majority of the servers. */
+  /** The same records from a quorum read. */
   fresh(): Promise<R>;
   decide(records: R): Decision;
-  /** Whether this server's copy is enough to answer 'nothing'. */
+  /** Whether the replica is enough to decide on 'nothing'. */
   readonly trustsCache: boolean;
 }
 
 const maxFreshTries = 5;
 
 /**
- * Handles one report. The first try uses this server's copy, because the write compares the records anyway. A refusal
- * is given only after a fresh read. Throws the refusal, or `ResourceConflict` when the record kept changing.
+ * Handles one report. The first attempt uses the replica, because the write is conditional anyway. A report is only
+ * rejected after a fresh read. Throws the rejection, or `ResourceConflict` if the record keeps changing.
  */
 export async function settleReport<R>(context: CellContext, report: Report<R>): Promise<void> {
   for (let tries = 0; tries <= maxFreshTries; tries++) {
@@ -94,7 +94,7 @@ export function slotOf<K extends Key['kind']>(
   return decoded.ok ? { key: record.key, revision: record.revision, value: decoded.value } : 'corrupt';
 }
 
-/** The refusal for a record that cannot be read. The cell tries again later and leaves its container alone. */
+/** Rejects a report about an unreadable record. The cell retries later and leaves its container alone. */
 export function corruptRefusal(subject: string): Decision {
   const message = `the stored record for ${subject} cannot be read`;
   const hint =
@@ -102,7 +102,7 @@ export function corruptRefusal(subject: string): Decision {
   return { kind: 'refuse', error: new SkepError('Unavailable', message, { hint }) };
 }
 
-/** An event as part of the write that it describes. Empty when there are too many of its kind. */
+/** An event to commit with the write that it describes. Empty if that kind of event is being rate-limited. */
 export function eventPuts(context: CellContext, line: CellLine): Put[] {
   const requestId = context.replica.state.requests.behind(line, context.clock.now());
   return context.events.puts(context.cellId, requestId === undefined ? line : { ...line, requestId });

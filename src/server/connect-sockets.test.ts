@@ -17,7 +17,7 @@ function joined(maxQueued = 64) {
   return { client, cell, done };
 }
 
-test('what one end said before it closed still reaches the other, then the same end', async () => {
+test('delivers pending messages before forwarding the close code and reason', async () => {
   const { client, cell, done } = joined();
   for (let i = 0; i < 10; i++) await cell.left.send(`line ${i}`);
   cell.left.close(4001, 'exited');
@@ -28,7 +28,7 @@ test('what one end said before it closed still reaches the other, then the same 
   await done;
 });
 
-test('a client that does not read stops the cell', async () => {
+test('a client that does not read applies backpressure to the cell', async () => {
   const { client, cell, done } = joined(1);
   let sent = 0;
   const sending = (async () => {
@@ -46,7 +46,7 @@ test('a client that does not read stops the cell', async () => {
   await done;
 });
 
-test('a client lost in the middle ends the cell, whatever waits', async () => {
+test("losing the client closes the cell's socket, even with messages pending", async () => {
   const { client, cell, done } = joined(1);
   const sending = (async () => {
     for (;;) await cell.left.send('x');
@@ -59,7 +59,7 @@ test('a client lost in the middle ends the cell, whatever waits', async () => {
 });
 
 describe('late arguments', () => {
-  /** What the client is told after it has sent `first`, or nothing for so long. */
+  /** Returns the response after the client sends `first`, or sends nothing for `waitMs`. */
   async function toldAfter(first: string | Uint8Array | undefined, waitMs = 0): Promise<unknown> {
     const { left, right } = socketPair();
     const clock = virtualClock();
@@ -79,12 +79,12 @@ describe('late arguments', () => {
     ['input', Uint8Array.of(0, 65), 'InvalidRequest'],
     ['nothing', undefined, 'Timeout'],
     ['a command that the cell refuses', '["date"]', 'Busy'],
-  ])('arguments that are %s', async (_, first, code) => {
+  ])('returns an error for arguments that are %s', async (_, first, code) => {
     expect(await toldAfter(first, 10_000)).toMatchObject({ kind: 'error', code });
   });
 });
 
-test('the error of an older cell loses the options of a log driver', async () => {
+test("strips log driver options from an older cell's error", async () => {
   const { client, cell, done } = joined();
   const error = (url: string) => ({
     kind: 'error',

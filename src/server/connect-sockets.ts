@@ -15,8 +15,8 @@ import { RecentForwards } from './copy-forward.ts';
 import { putEvent, write } from './write.ts';
 
 /**
- * Passes messages both ways until one end closes. Then it closes the other end with the same code and reason. It reads
- * the next message only when the last one was taken, so a slow end slows only its own stream.
+ * Relays messages both ways until one end closes, then closes the other with the same code and reason. Reads the next
+ * message only after the last one was accepted, so a slow end only slows its own stream.
  */
 export async function connectSockets(client: Socket, cell: Socket, log: Log): Promise<void> {
   await Promise.all([pass(client, cell, log), pass(cell, client, log, withoutOptions)]);
@@ -47,7 +47,7 @@ async function pass(
     const { code, reason } = await from.closed;
     to.close(code, reason);
   } catch (error) {
-    // The receiver disconnected while a message was on its way.
+    // The receiver disconnected while a message was in flight.
     if (!(error instanceof SkepError)) log.error('stream.failed', { reason: messageOf(error) });
     const { code, reason } = await endOf(to, error);
     from.close(code, reason);
@@ -60,10 +60,10 @@ function endOf(socket: Socket, error: unknown): Promise<{ code: number; reason: 
   return socket.closed;
 }
 
-// When the arguments of exec are too long for a URL, they come as the first message. The cell is asked only after that,
-// so its refusal is sent as a frame.
+// Exec arguments that are too long for a URL arrive as the first message. The cell is only contacted after that, so its
+// errors are sent as a frame.
 
-/** Never throws. `open` asks the cell. */
+/** Never throws. `open` opens the stream to the cell. */
 export async function serveWithArguments(
   { clock, log }: Pick<ApiContext, 'clock' | 'log'>,
   socket: Socket,
@@ -98,7 +98,7 @@ async function processOf(socket: Socket): Promise<ExecProcess> {
   return { args: validate(execProcessSchema.shape.args, sent, 'arguments') };
 }
 
-/** Undefined when the text is not JSON. The schema then refuses it. */
+/** Returns undefined for invalid JSON, which the schema then rejects. */
 function parseJson(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
@@ -107,7 +107,7 @@ function parseJson(text: string): unknown {
   }
 }
 
-/** Undefined for a stream that enters no container, and for a console, which its cell reports. */
+/** Returns undefined for streams that do not access a container, and for consoles, which the cell reports itself. */
 function enteredText({ kind, arg, path = '', port }: StreamQuery): string | undefined {
   const quoted = (value: unknown): string => JSON.stringify(value).slice(0, 300);
   const texts: Partial<Record<StreamQuery['kind'], string>> = {
@@ -124,8 +124,8 @@ function enteredText({ kind, arg, path = '', port }: StreamQuery): string | unde
 const recentForwards = new WeakMap<ApiContext, RecentForwards>();
 
 /**
- * Writes who entered a container to the event log. This happens before the cell answers, and the cell may still refuse.
- * If the event log cannot be written, this is only logged, because consoles must work without a majority too.
+ * Records container access in the event log before the cell responds, so the request may still be rejected. A failed
+ * write is only logged, because consoles must work without a quorum.
  */
 export async function tellEntered(context: ApiContext, query: StreamQuery, call: Call): Promise<void> {
   const message = enteredText(query);

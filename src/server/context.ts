@@ -1,4 +1,4 @@
-/** What every handler gets, and the interfaces to the parts that the API uses but does not contain. */
+/** The context passed to every handler, and interfaces to the API's external dependencies. */
 
 import type { z } from 'zod';
 import type { Caller } from '../api/access.ts';
@@ -55,19 +55,19 @@ export interface Dispatcher {
     options: { readonly signal: AbortSignal },
   ): Promise<Socket>;
   /**
-   * A cell opened a stream. It is closed if nobody waits for it, or if `dialler`, the cell in the certificate, is
-   * another one than was asked.
+   * Accepts a stream from a cell. Closes it if no request is waiting, or if `dialler` (the cell in the certificate) is
+   * not the cell that was asked.
    */
   acceptStream(streamId: string, socket: Socket, dialler?: string): void;
-  /** Present cells whose hosts do not follow the list of services. Connections from there may go to old instances. */
+  /** Live cells that are behind on the service list. Their connections may go to old instances. */
   lateCells(): readonly LateCell[];
-  /** Present cells whose rules do not follow this revision of the store yet. */
+  /** Live cells whose network rules have not reached this store revision yet. */
   cellsBehind?(revision: number): CellId[];
-  /** Hosts that do not answer their neighbours, each with those that say so. Undefined: all hosts avoid it. */
+  /** Maps each unreachable host to the hosts that report it, or to undefined if all hosts avoid it. */
   unreached?(): ReadonlyMap<CellId, readonly CellId[] | undefined>;
-  /** What a connected cell has last said about sinks. */
+  /** A connected cell's latest sink report. */
   sinkReport?(cellId: CellId): SinkReport | undefined;
-  /** What edge hosts say about their clients. */
+  /** Traffic reports from the edge hosts. */
   readonly edge?: EdgeReports;
   /** Ends all connections when the server stops. */
   close(): void;
@@ -75,30 +75,30 @@ export interface Dispatcher {
 
 export interface LateCell {
   readonly cellId: CellId;
-  /** The revision that its rules follow; 0: it has none. */
+  /** The revision of the cell's network rules, or 0 if it has none. */
   readonly revision: number;
-  /** For how long it has confirmed nothing. */
+  /** Time since the cell last confirmed a revision. */
   readonly forMs: Millis;
 }
 
-/** What the leader's brain asks about cells. The API itself does not use it. */
+/** Cell connectivity, for the leader's brain. The API itself does not use it. */
 export interface CellContacts {
   /**
-   * The cells among `present` that this server does not hear. The answer takes up to half a second. It does not say
-   * that a cell is lost. Throws the reason of the signal.
+   * The cells in `present` that do not respond to this server, which does not mean that they are lost. Takes up to half
+   * a second. Throws if the signal aborts.
    */
   unheard(present: Iterable<CellId>, options: { readonly signal: AbortSignal }): Promise<ReadonlySet<CellId>>;
   /**
-   * The newest revision of the store that the rules of all hosts follow. Infinity: no host has service addresses. It
-   * may fall, because a cell joins or a server starts. A cell that confirms nothing for 10 s holds up nobody.
+   * The latest store revision that every host's rules have applied, or Infinity if no host has service addresses. It
+   * can decrease when a cell joins or a server starts. A cell that confirms nothing for 10 s is ignored.
    */
   inForce(): number;
-  /** Calls the listener when `inForce` may have changed. Returns a function that ends this. */
+  /** Calls the listener when `inForce` may have changed. Returns an unsubscribe function. */
   onChange(listener: () => void): () => void;
 }
 
-// The API must not import the scheduler. These two interfaces give it the answers of the brain: why an instance is
-// where it is, and what would happen if.
+// The API must not import the scheduler, so it gets placement explanations and dry runs through `Explainer` and
+// `Planner`.
 
 interface ProblemMonitor {
   problems(state: ClusterState, now: Millis): FoundProblem[];
@@ -115,13 +115,13 @@ interface Explainer {
   ): ReadonlyMap<ProcessGuid, Refusal>;
   /** The hosts that the service's placement rules allow, however full they are. */
   eligibleHosts(state: ClusterState, service: DesiredLrp): CellId[];
-  /** Why the cell could not run the instances that mount these volumes. Undefined: it could. */
+  /** Why the cell could not run the instances that mount these volumes, or undefined if it could. */
   obstacleOn(state: ClusterState, volumes: readonly VolumeId[], cellId: CellId): string | undefined;
   /** The best single host for the new volumes of these services. */
   commonHome(state: ClusterState, services: readonly DesiredLrp[]): CommonHome | undefined;
-  /** Undefined when the instance is on no cell that is present, or is not wanted any more. */
+  /** Returns undefined if the instance is not on a live cell or is no longer desired. */
   standing(state: ClusterState, guid: ProcessGuid, index: number, now: Millis): PlacementScores | undefined;
-  /** Undefined unless something of that name was refused a place. */
+  /** Returns undefined unless the named workload could not be placed. */
   shortfall(
     state: ClusterState,
     name: { readonly guid: string; readonly index?: number | undefined },
@@ -130,10 +130,10 @@ interface Explainer {
   ): Promise<Shortfall | undefined>;
 }
 
-/** What the brain can try. Of an update it gets the result, and not the request. */
+/** What the brain can simulate. For an update, it takes the resulting LRP instead of the request. */
 export type Question =
   | Exclude<PlanRequest, { kind: 'update' }>
-  /** Another number of instances, or one on every cell, but no other definition. */
+  /** Changes the instance count or makes the LRP global, without changing its definition. */
   | { readonly kind: 'reshape'; readonly next: DesiredLrp }
   | (Replacing & {
       readonly kind: 'update';
@@ -142,7 +142,10 @@ export type Question =
       /** The task that runs before any instance is replaced. */
       readonly before?: Task | undefined;
     })
-  /** Several LRPs at once. With `update`, the instances are replaced. `isFirst`: it is removed before the others begin. */
+  /**
+   * Several LRPs at once. With `update`, the instances are replaced. With `isFirst`, the LRP is removed before the
+   * others start.
+   */
   | {
       readonly kind: 'application';
       readonly commonHome?: CommonHome | undefined;
@@ -163,19 +166,19 @@ export interface Replacing {
 
 interface Planner {
   /**
-   * Tries it on a copy of the state and changes nothing. In a large cluster it takes seconds, in short steps.
-   * Throws `ResourceNotFound` for unknown names, `Busy` while another plan is made, and the reason of the signal.
+   * Simulates the change on a copy of the state. Takes seconds in a large cluster, so it runs in short slices. Throws
+   * `ResourceNotFound` for unknown names, `Busy` while another plan is running, or the signal's abort reason.
    */
   plan(state: ClusterState, question: Question, clock: Clock, signal: AbortSignal): Promise<Plan>;
 }
 
-/** Proves who the user on the local socket is. */
+/** Authenticates users on the local socket. */
 export interface Tickets {
   /**
-   * A ticket that is valid once the user has created `file` with the ticket in it. Throws `Busy` when too many wait.
+   * Returns a ticket that becomes valid once the user has written it to `file`. Throws `Busy` if too many are pending.
    */
   challenge(): { readonly file: string; readonly ticket: string };
-  /** The user of the ticket. Undefined: it is not proved, has expired, or is unknown. */
+  /** The ticket's user, or undefined if it is unverified, expired or unknown. */
   userOf(ticket: string): number | undefined;
 }
 
@@ -183,7 +186,7 @@ export interface Tickets {
 export interface ApiContext {
   readonly replica: Replica;
   readonly bbs: Bbs;
-  /** Absent with an etcd of your own, which Skep does not manage. */
+  /** Absent with an external etcd, which Skep does not manage. */
   readonly members?: Members | undefined;
   /** The state of every member that answers within a second, by member id. */
   readonly memberStatuses?:
@@ -191,39 +194,39 @@ export interface ApiContext {
     | undefined;
   /** Absent with an external etcd. */
   readonly peerLinks?: PeerLinks | undefined;
-  /** Why `host:port` cannot be reached. '' when it can. Absent: nobody tests the other agents. */
+  /** Returns why `host:port` is unreachable, or '' if it is reachable. If absent, other agents are not probed. */
   readonly reach?: ((address: string) => Promise<string>) | undefined;
-  /** The addresses of a name in the DNS. Throws when the name server gives no answer. */
+  /** Resolves a DNS name. Throws if the name server does not respond. */
   readonly addressesOf?: ((host: string) => Promise<string[]>) | undefined;
-  /** Throws why the lego of this server cannot use the provider. */
+  /** Throws if this server's lego cannot use the provider. */
   readonly checkProvider?: ((provider: DnsProvider, signal: AbortSignal) => Promise<void>) | undefined;
-  /** Absent: this server follows no repository. */
+  /** If absent, this server does not follow Git repositories. */
   readonly git?: Git | undefined;
-  /** Absent: this server sends no alerts. */
+  /** If absent, this server sends no alerts. */
   readonly alertSender?: AlertSender | undefined;
-  /** The backups of this server. Absent: the routes answer `Unavailable`. */
+  /** This server's backups. If absent, the endpoints return `Unavailable`. */
   readonly backups?: Backups | undefined;
-  /** Runs restic on this server. Absent: it backs the cluster up to no target. */
+  /** Runs restic on this server. If absent, the server cannot back up to a target. */
   readonly repositories?: FileRepositories | undefined;
   readonly backupLock?: BackupLock | undefined;
   /** Checks the host and the store of this server. */
   readonly doctor?: ((call: { readonly signal: AbortSignal }) => Promise<Doctor>) | undefined;
-  /** Metrics of this server's own etcd member. Absent with an etcd of your own. */
+  /** Metrics of this server's etcd member. Absent with an external etcd. */
   readonly etcdFigures?: ((call: { readonly signal: AbortSignal }) => Promise<EtcdMetrics>) | undefined;
-  /** What hosts lack now, beginning with this server. */
+  /** Current host problems, starting with this server's. */
   readonly troubledHosts?: (() => readonly UnhealthyHost[]) | undefined;
-  /** What the hosts of the mesh have last told this server, by name. Absent: the cluster has no mesh. */
+  /** The latest report from each mesh host, by name. Absent if the cluster has no mesh. */
   readonly mesh?: MeshReports | undefined;
   readonly dispatcher: Dispatcher;
-  /** What containers and hosts use now. Absent: no cell is asked for it. */
+  /** Current resource usage of containers and hosts. If absent, cells are not asked to report it. */
   readonly figures?: LiveMetrics | undefined;
   /** The problems that need a history, such as a disk that fills up. */
   readonly monitor?: ProblemMonitor | undefined;
   /** For a user who is limited to one application: the whole cluster, which its failover verdict depends on. */
   readonly unrestricted?: ApiContext | undefined;
-  /** Makes plans. Absent: nothing is checked before a drain. */
+  /** Simulates changes. If absent, drains are not checked in advance. */
   readonly planner?: Planner | undefined;
-  /** Which losses the cluster would survive. Undefined until it is worked out. */
+  /** Which failures the cluster would survive. Returns undefined until computed. */
   readonly survives?: (() => Survives | undefined) | undefined;
   /** Explains why an instance is where it is. */
   readonly explainer?: Explainer | undefined;
@@ -246,19 +249,19 @@ export interface ApiContext {
   readonly log: Log;
 }
 
-/** One call: who makes it, and the signal that ends it. */
+/** A request's caller and abort signal. */
 export interface Call {
-  /** Who asks, for the event log: `uid 0 (unix socket)`, `127.0.0.1`. */
+  /** The caller as shown in the event log: `uid 0 (unix socket)`, `127.0.0.1`. */
   readonly actor: string;
-  /** For logs and events. Absent when the server acts by itself. */
+  /** For logs and events. Absent for the server's own actions. */
   readonly requestId?: string | undefined;
-  /** What is proved about the caller. Absent for calls of the server itself. */
+  /** The authenticated caller. Absent for the server's own calls. */
   readonly caller?: Caller | undefined;
   /** `write` changes nothing when one of these records has changed. */
   readonly guards?: readonly Comparison[];
   /** The call ends before its first change. See `endDryRun`. */
   readonly isDryRun?: boolean;
-  /** Of a leader loop. `write` throws `Fenced` when the term is over. */
+  /** Set by leader loops. `write` throws `Fenced` once the term has ended. */
   readonly fence?: Fence;
   readonly signal: AbortSignal;
 }
@@ -269,7 +272,7 @@ type Checked<N extends RouteName, K extends 'params' | 'query' | 'body'> = (type
   ? { readonly [P in K]: z.output<S> }
   : unknown;
 
-/** The input of a handler: params, query and body, checked and with defaults. */
+/** A handler's validated params, query and body, with defaults applied. */
 export type HandlerInput<N extends RouteName> = Checked<N, 'params'> &
   Checked<N, 'query'> &
   Checked<N, 'body'>;
@@ -280,7 +283,7 @@ export type Handler<N extends RouteName> = (
   call: Call,
 ) => Promise<RouteOutput<N>>;
 
-/** How long a call waits until this server's copy of the state is complete, or shows a write. */
+/** How long a call waits for the replica to load or to reflect a write. */
 export const replicaDeadlineMs = 2_000;
 
 /** The state to answer from. Throws `Unavailable` while the server has not read it yet. */
@@ -307,7 +310,7 @@ export async function currentState(context: ApiContext, signal: AbortSignal): Pr
 export interface PeerLinks {
   /** Returns those of `peers` that this server cannot connect to. */
   probe(peers: readonly string[], signal: AbortSignal): Promise<string[]>;
-  /** The same from any server. Undefined if that server cannot be asked. */
+  /** Runs `probe` on any server. Returns undefined if that server cannot be queried. */
   probeFrom(
     source: { readonly server: string; readonly apiAddress: string },
     peers: readonly string[],

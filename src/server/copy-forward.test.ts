@@ -57,7 +57,7 @@ async function started() {
   return { server, open };
 }
 
-test('copies and forwards need the right console, and stand in the audit log', async () => {
+test('copies and forwards require the console permission and appear in the audit log', async () => {
   expect([streamRights.copyIn, streamRights.copyOut, streamRights.forward]).toEqual(Array(3).fill('console'));
   const { server, open } = await started();
   await open({ kind: 'copyIn', target: 'web/0', path: '/srv' });
@@ -84,7 +84,7 @@ test('copies and forwards need the right console, and stand in the audit log', a
   });
 });
 
-test('an older cell is not asked, and a request needs its port or its path', async () => {
+test('rejects requests to an older cell, and requests without a port or path', async () => {
   const { server, open } = await started();
   await expect(open({ kind: 'forward', target: 'web/1', port: 80 })).rejects.toThrow(
     'host old is running an older',

@@ -1,4 +1,4 @@
-/** The server's part of `skep cp` and `skep forward`. It only passes their data on. */
+/** The server side of `skep cp` and `skep forward`, which only relays their data. */
 import type { CopyForwardRequest } from '../api/cells/copy-forward.ts';
 import type { StreamQuery } from '../api/endpoints.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -27,7 +27,7 @@ export function copyForwardRequest(
     : { kind, instanceGuid, sidecar, path, followLink };
 }
 
-/** The oldest cells would disconnect at a kind of stream that they do not know. */
+/** The oldest releases disconnect on an unknown stream kind. */
 export function refuseOlderCell(state: ClusterState, cellId: CellId): void {
   const presence = state.cells.get(cellId)?.value;
   if (presence === undefined)
@@ -37,7 +37,10 @@ export function refuseOlderCell(state: ClusterState, cellId: CellId): void {
   throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade the host first: skep upgrade' });
 }
 
-/** The instance for a connection to a whole LRP: the lowest index that is ready, or else the lowest that there is. */
+/**
+ * Chooses the instance for a connection to an LRP: the lowest ready index, or else the lowest existing one, preferring
+ * running instances.
+ */
 export function indexToForwardTo(state: ClusterState, guid: ProcessGuid): number {
   if (!state.desired.has(guid)) throw noSuchLrp(state, guid);
   let best: { readonly rank: number; readonly index: number } | undefined;
@@ -59,7 +62,7 @@ export function indexToForwardTo(state: ClusterState, guid: ProcessGuid): number
 export const repeatedForwardMs = 10 * 60_000;
 const rememberedMax = 4_096;
 
-/** The forwards that the audit log has got lately. */
+/** The forwards that were recently written to the audit log. */
 export class RecentForwards {
   readonly #at = new Map<string, number>();
 

@@ -1,6 +1,6 @@
 /**
- * A loop that only the leader runs. It begins anew with each term, and its call has the fence of that term. So `write`
- * changes nothing once the term is over, even if this server does not know that yet.
+ * A loop that runs only on the leader. It restarts each term and its call carries that term's fence, so `write` has no
+ * effect after the term ends, even before this server notices.
  */
 import type { Timer } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -11,20 +11,20 @@ import type { ClusterState, Touched } from '../store/core/state.ts';
 import type { ApiContext, Call } from './context.ts';
 
 export interface Term {
-  /** For every write. Its signal aborts when the term ends. To name another actor: `{ ...call, actor }`. */
+  /** Use for every write. Its signal aborts when the term ends. To override the actor: `{ ...call, actor }`. */
   readonly call: Call;
-  /** Asks for a pass soon. */
+  /** Schedules a pass soon. */
   readonly wake: () => void;
 }
 
-/** May return the time of day at which the next pass is due. After an error the loop waits, and tries again. */
+/** May return the wall-clock time of the next pass. After an error, the loop waits and retries. */
 export type Pass = (cause: { readonly sweep: boolean }) => Promise<Millis | undefined | void>;
 
 interface Definition<C> extends Pick<LoopOptions, 'name' | 'everyMs' | 'debounceMs' | 'maxDelayMs'> {
-  /** While it is false, the loop has no timer. It is asked after every change of the state, so it must be cheap. */
+  /** The loop is stopped while this is false. Called after every state change, so it must be cheap. */
   isNeeded(state: ClusterState): boolean;
   wakesOn?(touched: Touched, state: ClusterState): boolean;
-  /** Called once for each term. What the pass keeps in memory ends with the term. */
+  /** Called once per term. The pass's in-memory state is discarded when the term ends. */
   begin(context: C, term: Term): Pass;
 }
 
@@ -67,7 +67,7 @@ async function followLead<C extends ApiContext>(
   await ended;
 }
 
-/** @param revision of `brain/leader` */
+/** @param revision the revision of `brain/leader` */
 function beginTerm<C extends ApiContext>(definition: Definition<C>, context: C, revision: number) {
   const { clock, log, rng, server } = context;
   const over = new AbortController();

@@ -1,4 +1,4 @@
-/** Only the leader's writes count. A new loop needs a row in `work`. */
+/** Tests that every leader loop fences its writes. A new loop needs an entry in `work`. */
 
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { FakeSender } from '../../test/kit/alerts/fake-sender.ts';
@@ -51,7 +51,7 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
     const volume: Volume = { v: 1, ...id, home, epoch: 1, data: 's1', sets: [], createdAt: 0, job };
     return seed(context, call, volumeKey(id), volume);
   },
-  // It has no standby copy, and that is stored.
+  // The loop records that the volume has no standby copy.
   failover: (context, call) => {
     const volume = withFailover(buildVolume('data', 'a'), { maxLossMs: 180_000 }, 0);
     return seed(context, call, volumeKey(volume), volume);
@@ -66,7 +66,7 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
     const body = routes.applyApplication.body.parse({ spec, basis: plan.basis });
     await operations.applyApplication(context, { params, body }, call);
   },
-  // The server that stored its secrets has died, so it is given up.
+  // The loop abandons a rehearsal whose server died while storing its secrets.
   rehearsals: (context, call) => {
     const names = {
       name: 'shop-rehearsal-a',
@@ -79,7 +79,7 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
     const times = { at: 0, since: -600_000, phase: 'preparing' } as const;
     return seed(context, call, rehearsalKey(names), { v: 1, ...names, ...times, ...none });
   },
-  // The cell is too old to prepare, so nobody asks it.
+  // The cell is too old to support preparation, so it is never contacted.
   async preparations(context, call) {
     const lrp = buildDesired();
     const { guid } = lrp;
@@ -89,43 +89,43 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
     const policy = { kind: 'update', by: 'ann', at: 0, atOnce: 1, timeoutMs: 1_000 } as const;
     await seed(context, call, rolloutKey(guid), { v: 1, guid, id: 'r1', ...policy, turns });
   },
-  // No route needs it, so it is deleted.
+  // The loop deletes a certificate that no route uses.
   certificates: (context, call) =>
     seed(context, call, routeCertificateKey('a.test'), { v: 1, name: 'a.test' }),
-  // It sleeps, and has no route on which a request could come. So it wakes.
+  // The loop wakes a sleeping service that has no route to wake it.
   autoscale: (context, call) => {
     const autoscale = { min: 0, max: 1, downAfterMs: 5_000, sleepAfterMs: 5_000 };
     const lrp = { ...buildDesired(), instances: 0, autoscale, autoscaled: { at: 0, text: 'sleeps' } };
     return seed(context, call, desiredKey(lrp.guid), lrp);
   },
-  // Its first heartbeat arrives, and that is stored.
+  // The loop records the channel's first delivered heartbeat.
   alerts: (context, call) => {
     const body = routes.addAlertChannel.body.parse({ url: 'https://ping.test/a', kind: 'heartbeat' });
     return operations.addAlertChannel(context, { body }, call);
   },
-  // Its slots are long past, so they are stored as missed.
+  // The loop records the overdue runs as missed.
   schedules: (context, call) => {
     const job = { kind: 'in', service: 'web', args: ['true'] };
     const spec = scheduleSpecSchema.parse({ cron: '0 0 1 1 *', job });
     const facts = { changedAt: 0, changedBy: 'ann', doneUntil: 0, runs: [] };
     return seed(context, call, scheduleKey('night'), { v: 1, name: 'night', ...spec, ...facts });
   },
-  // This server has no git, and that is stored.
+  // The loop records that this server cannot run git.
   follow: (context, call) => {
     const body = routes.setFollow.body.parse({ url: 'https://git.test/shop' });
     return operations.setFollow(context, { params: { name: 'shop' }, body }, call);
   },
-  // It has missed its time, and its run fails, because the login of the target is gone.
+  // The overdue backup runs and fails, because the target's credentials are missing.
   'cluster-backups': (context, call) => {
     const facts = { target: '/backups', since: 0, owner: 'o', repository: 'r' };
     return seed(context, call, clusterBackupKey, { v: 1, ...backupDefaults, ...facts });
   },
-  // It gets its record.
+  // The loop creates the watch record.
   'image-watch': (context, call) => {
     const lrp = buildDesired({ watchImage: {} });
     return seed(context, call, desiredKey(lrp.guid), lrp);
   },
-  // No cell is connected, and that is stored.
+  // The loop records that no cell is connected.
   callbacks: (context, call) => {
     const task = buildTask({ state: 'COMPLETED', completionCallbackUrl: 'http://a.test' });
     return seed(context, call, taskKey(task.guid), task);
@@ -141,7 +141,7 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
   },
 };
 
-/** @param successor takes the lead while the first write of the loop is on its way to the store */
+/** @param successor becomes leader while the loop's first write is in flight */
 async function lead(loop: (typeof leaderLoops)[number], successor?: string) {
   const server = new CellRequests();
   const { bbs, replica, clock, life } = server;
@@ -182,18 +182,18 @@ async function lead(loop: (typeof leaderLoops)[number], successor?: string) {
 }
 
 describe.each(leaderLoops)('the loop $name', (loop) => {
-  test('compares the fence in every write', async () => {
+  test('fences every write', async () => {
     const { writes, fence } = await lead(loop);
     expect(writes[0]).toEqual({ fence, counted: true });
     expect(writes.filter((one) => one.fence !== fence)).toEqual([]);
   });
 
-  test('writes nothing once another server leads', async () => {
+  test('writes nothing once another server is leader', async () => {
     const { writes, fence } = await lead(loop, 'host-b');
     expect(writes).toEqual([{ fence, counted: false }]);
   });
 
-  test('cannot finish a write of an earlier term, and does the work in the new one', async () => {
+  test('cannot commit a write from an earlier term, and redoes it in the new one', async () => {
     const { writes, fence } = await lead(loop, 'host-a');
     expect(writes[0]).toEqual({ fence, counted: false });
     expect(writes[1]?.counted).toBe(true);

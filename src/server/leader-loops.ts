@@ -1,4 +1,4 @@
-/** What the leader does beside the brain. The daemon and the simulation run every loop of this list. */
+/** The loops that the leader runs in addition to the brain. Used by both the daemon and the simulation. */
 
 import { alerter } from './alerts/loop.ts';
 import { applier } from './applications/applier.ts';

@@ -1,4 +1,4 @@
-/** What a server knows of CPU and memory from the reports of its cells. */
+/** Tests the CPU and memory metrics that a server collects from its cells. */
 import { beforeEach, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildState } from '../../test/kit/builders.ts';
 import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts';
@@ -30,7 +30,7 @@ function report(cellId: CellId, rows: readonly Row[], change: Partial<NamedMetri
   metrics.take(cellId, message, (order) => orders.push([cellId, order]));
 }
 
-test('a container has the figures of the last report, and what is -1 is unknown', () => {
+test("returns a container's metrics from the last report, treating -1 as unknown", () => {
   report(a, [
     ['x', 413, 3_721, 727],
     ['y', -1, 5, -1],
@@ -43,7 +43,7 @@ test('a container has the figures of the last report, and what is -1 is unknown'
   expect(metrics.of(a, 'y')).toBeUndefined();
 });
 
-test('what was measured again counts until the next report of all', () => {
+test('a partial report applies until the next full report', () => {
   const host = { cpuPercent: 5, memoryPercent: 6, diskPercent: 7 };
   report(a, [['x', 10, 10, 10]], { host });
   report(a, [['x', 990, 10, 10]], { isAll: false });
@@ -53,7 +53,7 @@ test('what was measured again counts until the next report of all', () => {
   expect(metrics.of(a, 'x')?.cpuPercent).toBe(2);
 });
 
-test('after 45 s without a report nothing is known', async () => {
+test('metrics expire after 45 s without a report', async () => {
   report(a, [['x', 10, 10, 10]], { host: { cpuPercent: 5, memoryPercent: 6, diskPercent: 7 } });
   await clock.advance(45_000);
   expect(metrics.of(a, 'x')).toBeDefined();
@@ -66,28 +66,31 @@ function running(index: number, cellId: CellId): ActualLrp {
   return buildActual({ index, cellId, state: 'RUNNING', instanceGuid: `i${index}` });
 }
 
-test.each([3, 2_000])('the figures of an LRP with %i instances are sums, with the fullest limit', (count) => {
-  const actual = Array.from({ length: count }, (_, index) => running(index, index % 2 === 0 ? a : b));
-  const state = buildState({ desired: [buildDesired()], actual, cells: [buildCell('a'), buildCell('b')] });
-  expect(metrics.ofLrp(state, web)).toBeUndefined();
-  const rowsOf = (cellId: CellId) =>
-    actual
-      .filter((lrp) => lrp.cellId === cellId)
-      .map(({ index }): Row => [`i${index}`, 100, 20, index === 1 ? 940 : 500]);
-  report(a, rowsOf(a));
-  report(b, rowsOf(b));
-  expect(metrics.ofLrp(state, web)).toEqual({
-    cpuPercent: 10 * count,
-    memoryMb: 2 * count,
-    memoryLimitPercent: 94,
-  });
-  report(b, []);
-  const left = Math.ceil(count / 2);
-  expect(metrics.ofLrp(state, web)).toMatchObject({ cpuPercent: 10 * left, memoryLimitPercent: 50 });
-  expect(metrics.ofLrp(state, 'nosuch' as ProcessGuid)).toBeUndefined();
-});
+test.each([3, 2_000])(
+  'sums the metrics of an LRP with %i instances and reports the highest limit usage',
+  (count) => {
+    const actual = Array.from({ length: count }, (_, index) => running(index, index % 2 === 0 ? a : b));
+    const state = buildState({ desired: [buildDesired()], actual, cells: [buildCell('a'), buildCell('b')] });
+    expect(metrics.ofLrp(state, web)).toBeUndefined();
+    const rowsOf = (cellId: CellId) =>
+      actual
+        .filter((lrp) => lrp.cellId === cellId)
+        .map(({ index }): Row => [`i${index}`, 100, 20, index === 1 ? 940 : 500]);
+    report(a, rowsOf(a));
+    report(b, rowsOf(b));
+    expect(metrics.ofLrp(state, web)).toEqual({
+      cpuPercent: 10 * count,
+      memoryMb: 2 * count,
+      memoryLimitPercent: 94,
+    });
+    report(b, []);
+    const left = Math.ceil(count / 2);
+    expect(metrics.ofLrp(state, web)).toMatchObject({ cpuPercent: 10 * left, memoryLimitPercent: 50 });
+    expect(metrics.ofLrp(state, 'nosuch' as ProcessGuid)).toBeUndefined();
+  },
+);
 
-test('of a large LRP each report replaces what its cell adds, and a silent cell stops counting', async () => {
+test("each report replaces its cell's share of a large LRP, and unresponsive cells drop out", async () => {
   const actual = Array.from({ length: 200 }, (_, index) => running(index, index % 2 === 0 ? a : b));
   const state = buildState({ desired: [buildDesired()], actual, cells: [buildCell('a'), buildCell('b')] });
   const say = (cellId: CellId, cpu: number): void => {
@@ -108,20 +111,20 @@ test('of a large LRP each report replaces what its cell adds, and a silent cell 
   expect(cpu()).toBe(400);
   await clock.advance(5_001);
   expect(cpu()).toBe(300);
-  // Nobody looks for a while.
+  // No reads for a while.
   await clock.advance(60_000);
   say(a, 20);
   say(b, 20);
   expect(cpu()).toBe(400);
 });
 
-test('cells that report are asked to look closer, each with one message, and others are not', () => {
+test('sends one measure request to each reporting cell and none to the others', () => {
   report(a, []);
   metrics.lookCloser([{ cellId: a, instanceGuid: 'x' }, { cellId: b, instanceGuid: 'y' }, { cellId: a }]);
   expect(orders).toEqual([[a, { of: ['x'], host: true, forMs: 10_000 }]]);
 });
 
-test('at most 200 cells look closer at one time', async () => {
+test('asks at most 200 cells at a time for more frequent metrics', async () => {
   const cells = Array.from({ length: 300 }, (_, cell) => `c${cell}` as CellId);
   for (const cell of cells) report(cell, []);
   const all = cells.map((cellId) => ({ cellId }));

@@ -1,6 +1,6 @@
 /**
- * What every container and host uses now, as the cells report it. A report costs one assignment, and is read only when
- * somebody looks. Each server has its own, because cells report to all servers.
+ * Current resource usage of every container and host, as reported by the cells. Reports are stored as is and processed
+ * only on demand. Cells report to all servers, so each has its own copy.
  */
 
 import type { MeasureOrder } from '../api/cells/cell-protocol.ts';
@@ -13,41 +13,41 @@ import { recordsOf } from '../store/core/lookups.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { ActualSlots } from '../store/core/versioned.ts';
 
-/** Cells report every 15 s. When three reports are missing, nothing is known. */
+/** Cells report every 15 s. Metrics expire after three missed reports. */
 const validMs = 45_000;
-/** For so long a cell measures more often when somebody looks. Views ask again before. */
+/** How long a request for faster sampling lasts. Views renew it before it expires. */
 const closeLookMs = 10_000;
-/** The most cells that do so at one time, because each then sends a report every 2 s. */
+/** Maximum number of cells sampling faster at once, since each then reports every 2 s. */
 const closeCellsMax = 200;
-/** The most containers that are measured more often for one view. */
+/** Maximum number of containers sampled faster for one view. */
 const closeContainersMax = 500;
-/** Larger LRPs are added up by cell. */
+/** LRPs with more instances than this are aggregated per cell. */
 const addedUpMax = 100;
 
 interface Report {
   readonly at: Millis;
   readonly message: NamedMetrics;
   host: HostMetrics | undefined;
-  /** The places of the containers in the message. Made when somebody looks. */
+  /** Each container's index in the message. Computed lazily. */
   places: ReadonlyMap<string, number> | undefined;
-  /** Containers near their memory limit. Made when somebody looks. */
+  /** Containers near their memory limit. Computed lazily. */
   nearlyFull?: readonly string[];
-  /** Containers that were measured again since. */
+  /** Samples received since this report. */
   newer?: Map<string, ContainerMetrics>;
-  /** Tells the cell, on the connection of this report. */
+  /** Sends a measure request over the connection that delivered this report. */
   readonly order: (order: MeasureOrder) => void;
 }
 
-/** What the instances of an LRP on one cell use together, and when the cell reported it. */
+/** Total usage of an LRP's instances on one cell, with the time of the report. */
 type Part = ContainerMetrics & { readonly at: Millis };
 
-/** A container, or without `instanceGuid` a host. */
+/** A container, or a host if `instanceGuid` is absent. */
 export interface Measurable {
   readonly cellId: CellId;
   readonly instanceGuid?: string | undefined;
 }
 
-/** What a list may be sorted or filtered by. `health` changes only near the limit of the memory. */
+/** What a list can be sorted or filtered by. `health` changes only near the memory limit. */
 export type MetricsSubject = 'cpu' | 'memory' | 'any' | 'health';
 /** The containers whose rounded metrics have changed. */
 export type Changes = (kind: MetricsSubject) => readonly string[];
@@ -56,22 +56,22 @@ type OnChange = (cellId: CellId, changes: Changes) => void;
 export class LiveMetrics {
   readonly #clock: Pick<Clock, 'monotonic'>;
   readonly #reports = new Map<CellId, Report>();
-  /** Until when cells measure more often. */
+  /** When each cell's faster sampling ends. */
   readonly #close = new Map<CellId, Millis>();
 
-  /** The parts of large LRPs that somebody looks at. Each report replaces those of its cell, so no answer takes long. */
+  /** Per-cell totals for large LRPs being viewed. Each report updates its own cell's totals, which keeps reads fast. */
   readonly #parts = new Map<ProcessGuid, Map<CellId, Part>>();
-  /** When somebody looked at a large LRP last, and where its instances are. */
+  /** When a large LRP was last viewed, and the state that locates its instances. */
   #looked: { readonly at: Millis; readonly state: ClusterState } | undefined;
 
-  /** At most one, because a server has one place where its lists are sorted. */
+  /** A single listener is enough, because a server sorts its lists in one place. */
   #onChange: OnChange | undefined;
 
   constructor(clock: Pick<Clock, 'monotonic'>) {
     this.#clock = clock;
   }
 
-  /** Calls this before each report is taken. Undefined ends it. */
+  /** Sets the listener called before each report is stored. Pass undefined to remove it. */
   follow(onChange: OnChange | undefined): void {
     this.#onChange = onChange;
   }
@@ -81,7 +81,7 @@ export class LiveMetrics {
     return this.#reports.size === 0;
   }
 
-  /** @param order tells this cell what to measure more often */
+  /** @param order tells this cell what to sample more often */
   take(cellId: CellId, message: NamedMetrics, order: (order: MeasureOrder) => void): void {
     const at = this.#clock.monotonic();
     const before = this.#reports.get(cellId);
@@ -101,7 +101,7 @@ export class LiveMetrics {
     for (const [place, guid] of message.of.entries()) before.newer.set(guid, metricsAt(message, place));
   }
 
-  /** Undefined: nobody knows. */
+  /** Returns undefined if the container has no current metrics. */
   of(cellId: CellId | undefined, instanceGuid: string | undefined): ContainerMetrics | undefined {
     const report = cellId === undefined ? undefined : this.#valid(cellId);
     if (report === undefined || instanceGuid === undefined) return undefined;
@@ -116,7 +116,7 @@ export class LiveMetrics {
     return this.#valid(cellId)?.host;
   }
 
-  /** Containers that use nearly all the memory that they may have. */
+  /** Yields the containers that are close to their memory limit. */
   *nearlyFull(): Generator<{ readonly cellId: CellId; readonly instanceGuid: string }> {
     for (const cellId of this.#reports.keys()) {
       const report = this.#valid(cellId);
@@ -129,7 +129,7 @@ export class LiveMetrics {
     }
   }
 
-  /** What all containers of an LRP use together. The limit is that of the fullest one. */
+  /** Sums the usage of an LRP's containers. The limit percentage is the highest among them. */
   ofLrp(state: ClusterState, guid: ProcessGuid): ContainerMetrics | undefined {
     const held = state.actual.get(guid);
     if (held === undefined || this.isEmpty) return undefined;
@@ -141,7 +141,7 @@ export class LiveMetrics {
     return sumOf([...parts.values()].filter(({ at }) => now - at <= validMs));
   }
 
-  /** Has these measured every 2 s for a while. Cells that send no metrics are not asked. */
+  /** Requests sampling every 2 s for a while. Skips cells that send no metrics. */
   lookCloser(seen: Iterable<Measurable>): void {
     const orders = new Map<CellId, { readonly of: string[]; host: boolean }>();
     let left = closeContainersMax;
@@ -185,7 +185,7 @@ export class LiveMetrics {
     return parts;
   }
 
-  /** After a report. Costs nothing when nobody has looked at large LRPs lately. */
+  /** Updates a cell's totals after a report. A no-op unless a large LRP was viewed recently. */
   #addUpCell(cellId: CellId, now: Millis): void {
     if (this.#looked === undefined) return;
     const { at, state } = this.#looked;
@@ -209,7 +209,7 @@ export class LiveMetrics {
     else parts.set(cellId, { ...metrics, at });
   }
 
-  /** Cells leave the cluster and others come, so this is done when a new one reports. */
+  /** Drops expired reports. Runs when a new cell reports, so departed cells do not accumulate. */
   #forgetOld(now: Millis): void {
     for (const [cellId, { at }] of this.#reports) if (now - at > validMs) this.#reports.delete(cellId);
   }
@@ -221,7 +221,7 @@ function addTo<K>(lists: Map<K, ContainerMetrics[]>, key: K, metrics: ContainerM
   else list.push(metrics);
 }
 
-/** Containers that were measured in between count as changed. */
+/** Containers sampled between full reports are treated as changed. */
 function changesSince(before: Report | undefined, message: NamedMetrics): Changes {
   if (before === undefined || !message.isAll || before.message.of !== message.of) return () => message.of;
   const { message: old, newer } = before;
@@ -238,7 +238,7 @@ function changesSince(before: Report | undefined, message: NamedMetrics): Change
   return (kind) => message.of.filter((guid, place) => tests[kind](place) || newer?.has(guid) === true);
 }
 
-/** The optional field of a row. */
+/** Builds a row's optional `usage` field. */
 export const usageField = <T>(usage: T | undefined): { readonly usage?: T } =>
   usage === undefined ? {} : { usage };
 

@@ -48,7 +48,7 @@ export function noSuchCell(state: ClusterState, id: string): SkepError {
   return new SkepError('ResourceNotFound', `host "${id}" not found`, { field: 'id', hint });
 }
 
-/** Undefined unless somebody has stopped the LRP. */
+/** Returns an error if the LRP has been stopped, otherwise undefined. */
 export function stoppedLrp(state: ClusterState, guid: ProcessGuid, code: ErrorCode): SkepError | undefined {
   const lrp = state.desired.get(guid)?.value;
   if (lrp?.instances !== 0 || lrp.everyCell === true || lrp.removedAt !== undefined || isAsleep(lrp))

@@ -43,9 +43,9 @@ export function* inOrder<K extends string, E>(
 const portionSize = 1_000;
 
 /**
- * Sorts keys in portions of a thousand. Each portion needs one walk over all keys, which is much cheaper than to sort
- * them all. Use it for lists that are seldom needed.
- * @param keys is called again for each portion
+ * Sorts keys in batches of 1,000. Each batch scans all keys, which is much cheaper than sorting them all. Use it for
+ * rarely needed lists.
+ * @param keys called again for each batch
  * @param including whether `from` itself is included
  */
 export function* keysInOrder<K extends string>(
@@ -61,7 +61,7 @@ export function* keysInOrder<K extends string>(
   }
 }
 
-/** The next portion of keys after `from`. */
+/** The next batch of keys after `from`. */
 function smallest<K extends string>(keys: Iterable<K>, from: string | undefined, including: boolean): K[] {
   const picked: K[] = [];
   let bound: string | undefined;

@@ -1,6 +1,6 @@
 /**
- * Calls to the store for a change. A busy host answers late, so they wait, and find out what became of a write whose
- * answer was lost. They give up early only when this server knows that it has no majority.
+ * Store calls for making a change. They wait for a slow store and determine the outcome of a write whose response was
+ * lost. They give up early only when this server knows it has no quorum.
  */
 
 import { lackOf } from '../api/status/status-text.ts';
@@ -13,10 +13,10 @@ import { StoreFailure } from '../store/core/failure.ts';
 import { eventPrefix } from '../store/core/keys.ts';
 import type { ApiContext } from './context.ts';
 
-/** A member that is cut off keeps a read for seconds, but refuses the next one. So the first tries are short. */
+/** A partitioned member holds a read for seconds but rejects the next one, so early attempts use a short timeout. */
 const firstTryMs = 500;
 const againAfterMs = 100;
-/** An election, or an etcd that restarts, is over by then. */
+/** Long enough for an election or an etcd restart. */
 const graceMs = 1_200;
 
 const seconds = defaults.changeDeadlineMs / 1_000;
@@ -25,7 +25,7 @@ const seeStatus = "run 'skep status' to see which servers are down or unreachabl
 const isPassing = (error: unknown): error is StoreFailure =>
   error instanceof StoreFailure && (error.kind === 'lost' || error.kind === 'refused');
 
-/** Reads from a majority of the servers. Its `Unavailable` says that nothing was changed. */
+/** Performs a quorum read. Its `Unavailable` error states that nothing was changed. */
 export function readPatiently(
   context: ApiContext,
   keys: readonly string[],
@@ -51,7 +51,7 @@ export function readPatiently(
   });
 }
 
-/** Whether this server's etcd and a majority of all members answer. Then they will soon have a leader. */
+/** Whether this server's etcd and a quorum of members respond, in which case they will soon elect a leader. */
 async function mayElect(
   { memberStatuses, replica, server }: ApiContext,
   signal: AbortSignal,
@@ -88,7 +88,7 @@ export function commitPatiently(
         hint: `check whether the change was applied before retrying; ${seeStatus}`,
       },
     );
-  // An event has a key that nobody else writes. So it keeps a second copy of the write out, and proves the first.
+  // An event's key is unique, so it both blocks a duplicate write and proves that the first one committed.
   const events = mutation.puts.filter(({ key }) => key.startsWith(eventPrefix)).slice(0, 1);
   const once = {
     ...mutation,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { sharedQuestions } from './shared-questions.ts';
 
-test('who asks meanwhile gets the next answer, and all of them the same', async () => {
+test('coalesces calls made during a request into one follow-up', async () => {
   const ends: ((error?: Error) => void)[] = [];
   const ask = () =>
     new Promise<number>((resolve, reject) => {

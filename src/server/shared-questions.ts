@@ -1,10 +1,10 @@
-/** Callers with the same question share its answer, but never an answer that may be older than their question. */
+/** Coalesces identical requests, but never gives a caller a result from a request that started before its call. */
 
 export type SharedQuestions<T> = (key: string, ask: () => Promise<T>) => Promise<T>;
 
-/** While a question is on its way, all who come wait for the next one. */
+/** Callers arriving during a request share one follow-up request per key. */
 export function sharedQuestions<T>(): SharedQuestions<T> {
-  /** They resolve when the question has ended, however it ended. */
+  /** In-flight requests. Each promise resolves when its request settles. */
   const asked = new Map<string, Promise<void>>();
   const next = new Map<string, Promise<T>>();
 

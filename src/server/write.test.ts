@@ -52,7 +52,7 @@ const readAndAdd = (context: ApiContext) =>
     return { puts: [{ key, value }], result: value };
   });
 
-/** Lets time pass until the work has failed, and returns why. */
+/** Advances the clock until the promise rejects, and returns the error. */
 async function failure(work: Promise<unknown>): Promise<unknown> {
   let reason: unknown;
   void work.catch((error: unknown) => {
@@ -62,7 +62,7 @@ async function failure(work: Promise<unknown>): Promise<unknown> {
   return reason;
 }
 
-/** Somebody else who writes the key between each read and the commit after it, `times` times. */
+/** Simulates a concurrent writer between the read and the commit, `times` times. */
 function meddled(times: number): Bbs & { commits: number } {
   const meddler = {
     ...bbs,
@@ -82,14 +82,14 @@ function meddled(times: number): Bbs & { commits: number } {
   return meddler;
 }
 
-test('a conflict is read and decided anew', async () => {
+test('rereads and retries after a write conflict', async () => {
   const meddler = meddled(2);
   const written = await readAndAdd(contextWith(meddler));
   expect(written.result).toBe('101');
   expect(meddler.commits).toBe(3);
 });
 
-test('[diego 106] after five conflicts it is given up with a reason', async () => {
+test('[diego 106] gives up after five conflicts', async () => {
   const meddler = meddled(99);
   await expect(readAndAdd(contextWith(meddler))).rejects.toMatchObject({
     code: 'ResourceConflict',
@@ -112,8 +112,8 @@ async function outcome<T>(work: Promise<T>): Promise<T> {
   return work;
 }
 
-describe('a store that confirms late', () => {
-  test('is waited for, at the read and at the write', async () => {
+describe('with a slow store', () => {
+  test('waits for both the read and the write', async () => {
     const awakeAt = clock.now() + 12_000;
     const slow: Bbs = {
       ...bbs,
@@ -138,12 +138,12 @@ describe('a store that confirms late', () => {
   test.each([
     ['was made', (commit: () => Promise<unknown>) => commit()],
     ['was not made', () => Promise.resolve()],
-  ])('a write that %s without an answer ends well, and counts once', async (_what, instead) => {
+  ])('a write that %s but got no response succeeds and is applied once', async (_what, instead) => {
     expect((await outcome(readAndAdd(contextWith(forgetful(instead))))).result).toBe('1');
     expect(await stored()).toBe('1');
   });
 
-  test('its event proves a write that somebody else has changed since', async () => {
+  test('uses the event to confirm a write that has since been overwritten', async () => {
     const changed = () => bbs.commit([{ compare: [], puts: [{ key, value: '7' }] }], call());
     const context = contextWith(forgetful((commit) => commit().then(changed)));
     const create = write(context, call(), [key], ([record]) => {
@@ -158,14 +158,14 @@ describe('a store that confirms late', () => {
   test.each([
     ['read', 'nothing was changed'],
     ['commit', 'it may or may not have been applied'],
-  ])('one that never answers a %s is given up before the client gives up', async (method, message) => {
+  ])('times out a hung %s before the client does', async (method, message) => {
     const silent: Bbs = { ...bbs, [method]: () => new Promise(() => undefined) };
     const started = clock.now();
     await expect(outcome(readAndAdd(contextWith(silent)))).rejects.toThrow(message);
     expect(clock.now() - started).toBeLessThan(defaults.changeCallMs / 2);
   });
 
-  test('a full store is not asked again', async () => {
+  test('does not retry when the store is full', async () => {
     const full = () => Promise.reject(new StoreFailure('final', 'Unavailable', 'space exceeded'));
     await expect(readAndAdd(contextWith({ ...bbs, commit: full }))).rejects.toThrow('space exceeded');
   });
@@ -188,11 +188,11 @@ describe('a server without a leader', () => {
     };
   }
 
-  test('waits for the election while a majority answers', async () => {
+  test('waits for the election while a quorum responds', async () => {
     expect((await outcome(readAndAdd(await among(['s', 't'], clock.now() + 9_000)))).result).toBe('1');
   });
 
-  test.each([[['s']], [['t', 'u']]])('refuses within two seconds when only %j answer', async (answering) => {
+  test.each([[['s']], [['t', 'u']]])('fails within two seconds when only %j respond', async (answering) => {
     const started = clock.now();
     await expect(outcome(readAndAdd(await among(answering, Infinity)))).rejects.toThrow(
       /nothing was changed.*no leader/,
@@ -201,7 +201,7 @@ describe('a server without a leader', () => {
   });
 });
 
-describe('a server that knows that its copy is not fed', () => {
+describe('a server with a stale replica', () => {
   const staleContext = (from: Bbs): ApiContext => {
     const context = contextWith(from);
     const replica = {
@@ -219,21 +219,21 @@ describe('a server that knows that its copy is not fed', () => {
     });
     expect(clock.now() - started).toBeLessThanOrEqual(500);
   });
-  test('writes when the quorum is back before the copy is', async () => {
+  test('writes if quorum returns before the replica recovers', async () => {
     const context = staleContext(bbs);
     const lagging = { ...context.replica, staleReason: 'no leader', waitFor: () => Promise.resolve() };
     expect((await readAndAdd({ ...context, replica: lagging as never })).result).toBe('1');
   });
 });
 
-test('nothing to write commits nothing', async () => {
+test('skips the commit when there is nothing to write', async () => {
   const meddler = meddled(0);
   const written = await write(contextWith(meddler), call(), [key], () => ({ result: 'same' }));
   expect(written.result).toBe('same');
   expect(meddler.commits).toBe(0);
 });
 
-test('a copy that lags does not undo a change that is made', async () => {
+test('a committed write succeeds even if the replica lags', async () => {
   const context = contextWith(bbs);
   const lagging: ApiContext = {
     ...context,

@@ -1,7 +1,6 @@
 /**
- * How the API changes something. It reads the records from a majority of the servers, decides, and writes with a
- * comparison. If somebody else was faster, it starts again. It answers when the change is stored and this server's own
- * copy shows it.
+ * The API's write path: read from a quorum, decide, then compare-and-swap, retrying on conflict. Returns once the
+ * change is stored and visible in this server's replica.
  */
 
 import { messageOf, SkepError } from '../base/core/errors.ts';
@@ -18,14 +17,14 @@ import { commitPatiently, readPatiently } from './patient-store.ts';
 
 const maxTries = 5;
 
-/** What to write. It may be empty. Then the answer has the revision that was read. */
+/** The writes to make. If there are none, the result has the revision that was read. */
 export interface Decision<T> {
   readonly puts?: readonly Put[] | undefined;
   readonly deletes?: readonly string[] | undefined;
   readonly result: T;
 }
 
-/** What only one record of the cluster may have, such as a published port. */
+/** A value that must be unique across the cluster, such as a published port. */
 export interface Unique {
   readonly unique: string;
 }
@@ -36,14 +35,13 @@ export interface Written<T> {
 }
 
 /**
- * Reads `keys`, lets `decide` say what to write, and writes it. If a record has changed in between, it tries again, up
- * to five times.
+ * Reads `keys`, calls `decide` and commits its writes. Makes up to five attempts if a record changes in between.
  *
- * Throws what `decide` throws, `ResourceConflict` after the last try, `Fenced` when the term of the call is over, and
- * `Unavailable` when there is no majority. After `Unavailable` the change may have been made, unless the message says
- * that nothing was changed.
+ * Throws errors from `decide`, `ResourceConflict` after the last attempt, `Fenced` if the call's term has ended, and
+ * `Unavailable` without quorum. After `Unavailable` the change may have been applied, unless the message says
+ * otherwise.
  *
- * A key may be a `Unique`, after all others. Then `decide` may trust this server's copy about who has that name.
+ * `Unique` keys go last. With one, `decide` can trust the replica about who owns that value.
  */
 export async function write<T>(
   context: ApiContext,
@@ -76,7 +74,7 @@ async function tryWrite<T>(
   const keys = [...own, ...turns, ...(fence === undefined ? [] : [fence.key])];
   for (let attempt = 1; attempt <= maxTries; attempt++) {
     const { records, revision } = await readPatiently(context, keys, signal);
-    // The fence is compared with the other keys. If it fails there, the next try ends here.
+    // The commit compares the fence along with the other keys. If that fails, the retry stops here.
     if (fence !== undefined && records.at(-1)?.revision !== fence.revision)
       throw new SkepError('Fenced', `server ${context.server} is no longer the leader`);
     const taken = records.slice(own.length, own.length + turns.length);
@@ -104,7 +102,7 @@ async function tryWrite<T>(
   );
 }
 
-/** Reads a record on which a change depends. Without a majority it fails as soon as the change would. */
+/** Reads a record that a change depends on. Without quorum, it fails as fast as the write would. */
 export async function readBeforeWrite(
   context: ApiContext,
   key: string,
@@ -115,8 +113,8 @@ export async function readBeforeWrite(
 }
 
 /**
- * This server's copy of the state, once it shows all that was stored before the call. A change that cannot be undone
- * needs that when it depends on records which it does not compare.
+ * Returns the replica's state once it includes everything stored before the call. Needed for irreversible changes that
+ * depend on records they do not compare.
  */
 export async function latestState(context: ApiContext, signal: AbortSignal): Promise<ClusterState> {
   await context.replica.untilCurrent();
@@ -125,7 +123,7 @@ export async function latestState(context: ApiContext, signal: AbortSignal): Pro
   return context.replica.state;
 }
 
-/** Waits until this server's copy has a revision on which a change depends. */
+/** Waits for the replica to reach a revision that a change depends on. */
 export async function catchUp(context: ApiContext, revision: number, signal: AbortSignal): Promise<void> {
   try {
     await context.replica.waitFor(revision, defaults.apiDeadlineMs, signal);
@@ -138,7 +136,7 @@ export async function catchUp(context: ApiContext, revision: number, signal: Abo
   }
 }
 
-/** The change is already stored, so a slow copy is only logged. */
+/** The change is already stored, so replica lag is only logged. */
 async function showWrite(context: ApiContext, revision: number, signal: AbortSignal): Promise<void> {
   try {
     await context.replica.waitFor(revision, defaults.apiDeadlineMs, signal);
@@ -148,8 +146,8 @@ async function showWrite(context: ApiContext, revision: number, signal: AbortSig
 }
 
 /**
- * Reads a record. Undefined: there is none. Throws `Internal` when it cannot be read, because nobody should decide
- * about a record that they cannot read.
+ * Decodes a record, or returns undefined if it is missing. Throws `Internal` if it is unreadable, so that no decision
+ * is based on it.
  */
 export function decodeRecord<K extends Key['kind']>(
   kind: K,

@@ -1,4 +1,4 @@
-/** Takes the values of secrets out of what a container wrote. Skep stores such text, and viewers may read it. */
+/** Masks secrets in container output, which Skep stores and viewers can read. */
 
 import type { Check, Healthcheck } from '../../model/check.ts';
 import { innerPassword, isPassword, passwordsOfCommand, spelledPasswords } from '../../model/passwords.ts';
@@ -7,12 +7,12 @@ import { allLeaves, type WithSteps } from '../../model/step-tree.ts';
 
 export type Hide = (text: string) => string;
 
-/** Shorter texts appear everywhere by chance. */
+/** Shorter values would match by chance too often. */
 const leastChars = 4;
-/** The same for one line of many, such as `[main]`. */
+/** The minimum length for a line of a multiline secret. Excludes lines such as `[main]`. */
 const leastLineChars = 8;
 
-/** Files of variables hold settings, too. These tell nothing, and are in every log. */
+/** Env files also hold ordinary settings. These values reveal nothing and are common in logs. */
 const setting =
   /^(true|false|null|none|auto|default|(en|dis)abled?|https?|info|warn(ing)?|error|debug|trace|production|development|localhost|0\.0\.0\.0|127\.0\.0\.1)$/i;
 const wordChar = /[\p{L}\p{N}]/u;
@@ -22,11 +22,11 @@ export interface Hidden {
   readonly kind?: string;
   readonly name: string;
   readonly text: string;
-  /** It stands for a reference. If it is short, as `3000` or `user`, it is hidden only where it is a whole word. */
+  /** True for the value of a reference. Short ones, such as `3000` or `user`, are masked only as whole words. */
   readonly isRef?: boolean | undefined;
 }
 
-/** Programs quote a value as JSON does, and the error of an engine has no runs of spaces. */
+/** Adds the JSON-escaped form that programs print, and the collapsed whitespace form used in engine errors. */
 function formsOf(line: string): string[] {
   const forms = new Set([line, JSON.stringify(line).slice(1, -1), line.replace(/\s+/g, ' ')]);
   return [...forms].filter((form) => form.length >= leastChars);
@@ -35,7 +35,7 @@ function formsOf(line: string): string[] {
 const startsMax = 256;
 const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
-/** Output comes line by line, so each line of a value is hidden by itself. */
+/** Output arrives line by line, so each line of a secret is masked separately. */
 export function hiderOf(secrets: readonly Hidden[]): Hide {
   const parts = secrets.flatMap(({ kind = 'secret', name, text, isRef }) => {
     const lines = text
@@ -53,12 +53,12 @@ export function hiderOf(secrets: readonly Hidden[]): Hide {
         mayWrap: lines.length === 1 && isToken(line),
       }));
   });
-  // By their beginnings, so that a secret of many lines costs no more than a short one.
+  // Index by prefix, so a secret with many lines costs no more than a short one.
   const byStart = Map.groupBy(
     parts.sort((a, b) => b.line.length - a.line.length),
     ({ line }) => line.slice(0, leastChars),
   );
-  // Every stored line comes through here, and one expression is much faster than the loop.
+  // Hot path for every stored line: a single regex is much faster than the loop below.
   const starts = [...byStart.keys()].map((start) => start.replace(/[^\w]/g, escaped));
   const anyStart = starts.length <= startsMax ? new RegExp(starts.join('|')) : undefined;
   const tokens = parts.filter(({ mayWrap }) => mayWrap).slice(0, tokensMax);
@@ -86,11 +86,14 @@ export function hiderOf(secrets: readonly Hidden[]): Hide {
 
 const tokensMax = 64;
 
-/** A key or a generated password. Parts of URLs, names and sentences stand in logs for other reasons. */
+/** True for a key or generated password. Fragments of URLs, names and sentences appear in logs legitimately. */
 const isToken = (line: string): boolean =>
   /^\S{16,4096}$/.test(line) && /\d/.test(line) && /[a-z]/i.test(line) && !/:\/\/|=[^=]/.test(line);
 
-/** A program may wrap a value over lines. So this also hides its beginning at the end of a line, and its rest at the start. */
+/**
+ * Handles secrets wrapped across lines by also masking a prefix at the end of a line, and the remainder at the start of
+ * one.
+ */
 function withWraps(hide: Hide, tokens: readonly { readonly line: string; readonly mask: string }[]): Hide {
   const all = tokens.map(({ line }) => line).join('\n');
   const mayBeIn = (piece: string): boolean => piece.length === leastLineChars && all.includes(piece);
@@ -116,17 +119,16 @@ const assignment = /^\s*(?:export |- )?["']?([\w.-]{1,128})["']?(\s*[=:]\s*|\s+)
 const assigned = /^(?:"((?:[^"\\]|\\.)*)"|'([^']*)'|(.*?)(?:\s#|[,;]?\s?$))/;
 
 /**
- * What a program reads out of a secret and may print by itself: each value of a file of variables, and the passwords
- * of other files and of URLs.
- *
- * @param names of the application and its services
+ * Extracts the parts of a secret that a program may print separately: each value in an env file, and passwords in other
+ * files and URLs.
+ * @param names the names of the application and its services
  */
 export function valuesIn(text: string, names: readonly string[]): string[] {
   const values = text.split(/[\r\n]+/).flatMap((line) => {
     const [, name = '', sign, rest = ''] = assignment.exec(line) ?? [];
     const [, double, single, bare] = assigned.exec(rest.trimEnd()) ?? [];
     const value = double ?? single ?? bare ?? '';
-    // Without a sign it may be a sentence about a password.
+    // Without `=` or `:`, this may be a sentence about a password.
     if (sign?.trim() === '' && /\s/.test(bare ?? '')) return [];
     if (isPassword(name, value) || name === 'requirepass') return [value];
     return sign === '=' && /^[A-Z_][A-Z\d_]*$/.test(name) && !names.includes(value) ? [value] : [];
@@ -141,12 +143,12 @@ export interface Work extends WithSteps {
   readonly checks?: readonly Check[];
   readonly readinessChecks?: readonly Check[];
   readonly healthcheck?: Healthcheck | undefined;
-  /** Only a service of a Compose file has it. */
+  /** Set only for services from a Compose file. */
   readonly dockerDefaults?: object | undefined;
   readonly sidecars?: readonly Work[] | undefined;
 }
 
-/** The passwords that a definition spells out. To hide all its values would leave nothing of a log. */
+/** Returns the literal passwords in a definition. Masking all of its values would make logs unreadable. */
 export const spelledIn = (work: Work): Hidden[] => containersOf<Work>(work).flatMap(spelledInOne);
 
 function spelledInOne(work: Work): Hidden[] {
@@ -155,7 +157,7 @@ function spelledInOne(work: Work): Hidden[] {
     ...(line.match(innerPassword) ?? []),
     ...spelledPasswords(line),
   ];
-  // `skep up` has made a secret of each such variable, unless `x-skep.plain` names it.
+  // For Compose services, `skep up` already turned such variables into secrets unless `x-skep.plain` lists them.
   const isNamed = (name: string, value: string) =>
     work.dockerDefaults === undefined && isPassword(name, value);
   const ofChecks = [...checks, ...readinessChecks].map((check) =>
@@ -178,7 +180,7 @@ function spelledInOne(work: Work): Hidden[] {
   ].flatMap((one) => (one.text.includes('${') ? [] : { ...one, isRef: true }));
 }
 
-/** Whether a reference is named like a password, or stands in the place of one. */
+/** True if a reference is named like a password or used as one. */
 export function isPasswordRef(
   ref: string,
   { env = [], entrypoint = [], action, sidecars = [] }: Work,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { pullBegun, pullMeter, pullText } from './pull-progress.ts';
 
-test('the layers of a pull are counted from the lines of the engine', () => {
+test("counts layers and bytes from the engine's progress lines", () => {
   const meter = pullMeter();
   const texts = [
     { status: 'Pulling from library/nginx', id: '1.27' },
@@ -29,7 +29,7 @@ test('the layers of a pull are counted from the lines of the engine', () => {
   ]);
 });
 
-test('lines that make no sense change nothing, and layers are bounded', () => {
+test('ignores malformed lines and caps the number of layers', () => {
   const meter = pullMeter();
   for (const line of [null, 7, 'text', [], { id: 3, status: 'Waiting' }, { id: 'a' }, { status: 'Waiting' }])
     expect(meter.take(line)).toEqual(pullBegun);

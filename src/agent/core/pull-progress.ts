@@ -1,24 +1,27 @@
-/** How far the pull of an image is, from the lines that the engine sends. */
+/** Tracks an image pull's progress from the engine's output. */
 
 export interface PullProgress {
-  /** How many layers the engine has named so far. */
+  /** How many layers the engine has reported so far. */
   readonly layers: number;
   readonly layersDone: number;
   readonly bytes: number;
-  /** Of the layers whose size is known. */
+  /** Covers only the layers whose size is known. */
   readonly bytesTotal: number;
 }
 
 export const pullBegun: PullProgress = { layers: 0, layersDone: 0, bytes: 0, bytesTotal: 0 };
 
 export interface PullMeter {
-  /** Takes in one line of any kind. */
+  /** Processes one line, which may be malformed. */
   take(line: unknown): PullProgress;
   /** Everything is downloaded, and only has to be unpacked. */
   readonly isDownloaded: boolean;
-  /** Some layer has arrived in part. */
+  /** Whether any layer is partly downloaded. */
   readonly isReceiving: boolean;
-  /** The last line was news. Docker's containerd store repeats its lines ten times a second, also when nothing arrives. */
+  /**
+   * Whether the last line showed progress. Docker's containerd store repeats its lines ten times a second, even when
+   * stalled.
+   */
   readonly hasAdvanced: boolean;
 }
 
@@ -37,7 +40,7 @@ interface Line {
 
 /** An image has at most 127 layers. The limit protects against a faulty engine. */
 const layersMax = 512;
-/** What the engine says about layers. Other lines, such as `Pulling from library/nginx`, are about no layer. */
+/** The statuses that refer to a layer, unlike lines such as `Pulling from library/nginx`. */
 const layerStatuses: ReadonlySet<unknown> = new Set([
   'Pulling fs layer',
   'Waiting',
@@ -109,7 +112,7 @@ function sumOf(layers: ReadonlyMap<string, Layer>): PullProgress {
 const bytesOf = (value: unknown): number | undefined =>
   typeof value === 'number' && Number.isFinite(value) && value >= 0 ? value : undefined;
 
-/** `3 of 7 layers, 45 of 210 MB`. Undefined while the engine has said nothing. */
+/** Formats progress as `3 of 7 layers, 45 of 210 MB`. Returns undefined until the engine reports a layer. */
 export function pullText({ layers, layersDone, bytes, bytesTotal }: PullProgress): string | undefined {
   if (layers === 0) return undefined;
   const counted = `${layersDone} of ${layers} ${layers === 1 ? 'layer' : 'layers'}`;

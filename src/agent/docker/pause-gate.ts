@@ -1,6 +1,6 @@
 /**
- * Keeps a pause and the start of a command apart. With cgroup v1, runc waits for a command that the pause has frozen
- * half-way, and Docker waits for runc. The container then stays frozen, because Docker no longer answers an unpause.
+ * Prevents a pause from overlapping the start of an exec. With cgroup v1, runc waits for an exec that was frozen during
+ * startup, and Docker waits for runc. Docker then stops responding to unpause, so the container stays frozen.
  */
 
 import { SkepError } from '../../base/core/errors.ts';
@@ -8,7 +8,7 @@ import type { Engine } from './engine.ts';
 
 const lookMs = 20;
 const startDeadlineMs = 10_000;
-/** Somebody may create a command and never start it. */
+/** A client may create an exec and never start it. */
 const unstartedMs = 500;
 
 interface Command {
@@ -19,7 +19,7 @@ interface Command {
 
 export class PauseGate {
   readonly #engine: Pick<Engine, 'clock' | 'getJson'>;
-  /** The calls that have not ended. None of these promises rejects. */
+  /** Calls in progress. These promises never reject. */
   readonly #calls = new Set<{
     readonly id: string;
     readonly isPause: boolean;
@@ -30,12 +30,12 @@ export class PauseGate {
     this.#engine = engine;
   }
 
-  /** Commands start side by side, but not while their container is being paused. */
+  /** Execs start concurrently, but not while their container is being paused. */
   exec<T>(id: string, start: () => Promise<T>): Promise<T> {
     return this.#inTurn(id, false, start);
   }
 
-  /** Throws `Busy`, and pauses nothing, when a command does not get started. */
+  /** Throws `Busy` without pausing if an exec is stuck starting. */
   pause(id: string, signal: AbortSignal, pause: () => Promise<void>): Promise<void> {
     return this.#inTurn(id, true, async () => {
       await this.#untilStarted(id, signal);
@@ -52,7 +52,9 @@ export class PauseGate {
     return result;
   }
 
-  /** The engine answers a start before the process exists. It lists the commands of other clients too. */
+  /**
+   * Waits for every exec to start, including other clients'. The engine acknowledges a start before the process exists.
+   */
   async #untilStarted(id: string, signal: AbortSignal): Promise<void> {
     const { clock } = this.#engine;
     const what = `pause container ${id.slice(0, 12)}`;

@@ -1,6 +1,5 @@
 /**
- * Podman reads no options of a volume from a mount, and creates a source that is missing. This file makes its mounts
- * behave as those of Docker.
+ * Makes Podman's mounts behave like Docker's. Podman ignores volume options in a mount, and creates missing sources.
  */
 
 import { stat } from 'node:fs/promises';
@@ -12,7 +11,7 @@ import type { ContainerMount } from '../core/container.ts';
 import { causeOf } from '../core/start-error.ts';
 import { engineError, unlessMissing } from './docker-errors.ts';
 
-/** Makes a container of the image. */
+/** Creates a helper container from the image. */
 export type CreateHelper = (
   name: string,
   settings: Docker.ContainerCreateOptions,
@@ -30,7 +29,7 @@ export async function requireSources(mounts: readonly ContainerMount[]): Promise
   }
 }
 
-/** Gives an empty directory the files and the owner that the image has at `target`. */
+/** Populates an empty directory with the image's files and owner at `target`. */
 export async function fillOnPodman(
   docker: Docker,
   name: string,
@@ -42,7 +41,7 @@ export async function fillOnPodman(
     // Podman unmounts the volume first, so the directory keeps its files.
     await docker.getVolume(name).remove().catch(unlessMissing);
   };
-  // An agent that died may have left them.
+  // A crashed agent may have left the container and volume behind.
   await remove();
   try {
     await docker.createVolume({ Name: name, DriverOpts: { type: 'none', o: 'bind', device: source } });
@@ -53,7 +52,7 @@ export async function fillOnPodman(
       Healthcheck: { Test: ['NONE'] },
       HostConfig: { NetworkMode: 'none', Mounts: [{ Type: 'volume', Source: name, Target: target }] },
     });
-    // Podman fills a volume when a container starts. The start then fails, so nothing of the image runs.
+    // Podman populates a volume when a container starts. The start fails on purpose, so nothing in the image runs.
     await helper.start().catch((error: unknown) => {
       if (causeOf(engineError(error, 'start', 'podman')).code !== 'command') throw error;
     });
@@ -71,7 +70,7 @@ export async function createDriverVolume(
   const isChowned = driver === 'local' && options['device'] !== undefined && isPodmanBefore(engineName, 5, 1);
   const DriverOpts = isChowned ? keepingOwner(options) : { ...options };
   await docker.createVolume({ Name: name, Driver: driver, DriverOpts });
-  // For a name that exists, Podman keeps the volume that it has.
+  // If the name is taken, Podman keeps the existing volume.
   const { Driver, Options, Mountpoint } = await docker.getVolume(name).inspect();
   if (Driver === driver && (driver !== 'local' || Options?.['device'] === options['device'])) return;
   const message = `Podman created volume ${name} as a local directory, ignoring its driver and options. Copy what you need from ${Mountpoint}, then remove it: podman volume rm ${name}`;
@@ -79,8 +78,8 @@ export async function createDriverVolume(
 }
 
 /**
- * Podman before 5.1 gives even a full share the owner and mode of the image's directory, unless it finds `uid=` between
- * two commas. NFS would refuse that option. So it stands inside a quoted `x-` option, which mount(8) drops.
+ * Podman before 5.1 applies the image directory's owner and mode even to a non-empty share, unless it finds `uid=`
+ * between two commas. NFS would reject that option, so it is hidden in a quoted `x-` option, which mount(8) drops.
  */
 function keepingOwner(options: DriverMount['options']): Record<string, string> {
   return { ...options, o: [options['o'], 'x-skep="keep,uid=0,owner"'].filter(Boolean).join() };

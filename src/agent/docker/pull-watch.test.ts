@@ -14,7 +14,7 @@ function pulls() {
 const downloading = (current: number) => ({ status: 'Downloading', id: 'a', progressDetail: { current } });
 const waiting = { status: 'Waiting', id: 'b' };
 
-test('lines that repeat their count are no progress', async () => {
+test('repeated byte counts are not progress', async () => {
   const { clock, failed, begin } = pulls();
   const pull = begin('stalled');
   for (let second = 0; second < 60; second++) {
@@ -25,7 +25,7 @@ test('lines that repeat their count are no progress', async () => {
   expect(failed).toEqual(['stalled']);
 });
 
-test('a pull waits for as long as another one receives, and then has its own time', async () => {
+test('a queued pull waits while another downloads, then gets its full timeout', async () => {
   const { clock, failed, begin } = pulls();
   const [big, small] = [begin('big'), begin('small')];
   small.take(waiting);
@@ -40,7 +40,7 @@ test('a pull waits for as long as another one receives, and then has its own tim
   expect(failed).toEqual(['small']);
 });
 
-test('a pull that waits outlives the one that has stalled before it', async () => {
+test('a queued pull survives when the pull ahead of it stalls', async () => {
   const { clock, failed, begin } = pulls();
   const [small, big] = [begin('small'), begin('big')];
   small.take(waiting);
@@ -49,7 +49,7 @@ test('a pull that waits outlives the one that has stalled before it', async () =
   expect(failed).toEqual(['big']);
 });
 
-test('a pull that stalls within a layer fails, however well another one goes', async () => {
+test('a pull that stalls mid-layer fails even while another makes progress', async () => {
   const { clock, failed, begin } = pulls();
   const [stalled, good] = [begin('stalled'), begin('good')];
   stalled.take(downloading(1));

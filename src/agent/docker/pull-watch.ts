@@ -1,15 +1,15 @@
-/** Tells when a pull has made no progress for too long. */
+/** Detects stalled pulls. */
 
 import type { Timer } from '../../base/clock.ts';
 import { type PullProgress, pullMeter } from '../core/pull-progress.ts';
 import type { Engine } from './engine.ts';
 
-/** A registry that sends nothing for so long counts as lost. While it sends, a pull has no time limit. */
+/** A pull fails if the registry sends nothing for this long. There is no overall time limit. */
 export const downloadSilenceMs = 60_000;
-/** Podman is silent while it unpacks, which can take long on a slow disk. */
+/** Podman reports nothing while it unpacks, which can take a long time on a slow disk. */
 export const unpackSilenceMs = 30 * 60_000;
 
-/** An engine downloads only a few layers at once. So a pull that receives nothing may wait for another one. */
+/** An engine downloads only a few layers at once, so a pull that receives nothing may be queued behind another. */
 const pullsOf = new WeakMap<Engine, Set<PullWatch>>();
 
 export class PullWatch {
@@ -27,7 +27,7 @@ export class PullWatch {
     this.#listen();
   }
 
-  /** Takes in one line of the engine. */
+  /** Processes one progress line from the engine. */
   take(line: unknown): PullProgress {
     const wasReceiving = this.#meter.isReceiving;
     const progress = this.#meter.take(line);
@@ -37,7 +37,7 @@ export class PullWatch {
     return progress;
   }
 
-  /** The pulls that have waited for this one get their full time. */
+  /** Stops watching, and restarts the timeouts of pulls queued behind this one. */
   end(): void {
     this.#timer?.cancel();
     if (this.#all.delete(this) && this.#meter.isReceiving) this.#renewWaiting();

@@ -1,13 +1,13 @@
-/** As much of a registry as an engine needs to push layers and a config. It takes no manifest, so no push completes. */
+/** A minimal registry that accepts layers and a config. It rejects manifests, so no push completes. */
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Bytes } from './archive-files.ts';
 import { type LoopbackRegistry, listenOnLoopback } from './loopback-registry.ts';
 
 export interface PushTaker {
-  /** The engine has found its image, and asks about a part of it. */
+  /** Called on a blob request, which shows that the engine has found the image. */
   onBegun(): void;
-  /** Whether the engine may leave this out. */
+  /** Whether the engine may skip this blob. */
   has(digest: string): boolean;
   take(upload: string, data: Bytes): Promise<void>;
   onError(error: unknown): void;
@@ -28,7 +28,7 @@ async function answer(taker: PushTaker, request: IncomingMessage, response: Serv
   taker.onBegun();
   switch (request.method ?? '') {
     case 'HEAD':
-      // The size goes only into the manifest.
+      // The size is only used in the manifest.
       return taker.has(blob) ? end(200, { 'content-length': 1, 'docker-content-digest': blob }) : end(404);
     case 'POST':
       return end(202, { location: `${path}${randomUUID()}` });

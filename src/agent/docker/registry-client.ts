@@ -1,4 +1,7 @@
-/** Reads from a registry without the engine, with a private CA or over plain HTTP. It logs in when the registry asks. */
+/**
+ * A registry client that bypasses the engine, with support for private CAs and plain HTTP. Authenticates when
+ * challenged.
+ */
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import { HttpClient, readBody } from '../../base/outgoing/http.ts';
@@ -11,7 +14,7 @@ const tokenSchema = z.object({ token: z.string().optional(), access_token: z.str
 interface Asking {
   readonly method?: string | undefined;
   readonly headers?: Readonly<Record<string, string | undefined>>;
-  /** It also ends the body of the answer. */
+  /** Also aborts the response body. */
   readonly signal: AbortSignal;
 }
 
@@ -22,21 +25,21 @@ export class RegistryClient {
   readonly #origin: string;
   readonly #basic: string | undefined;
   readonly #http: HttpClient;
-  /** What the registry asked for last. */
+  /** The Authorization header for the registry's latest challenge. */
   #authorization: string | undefined;
 
   constructor({ host, login, ca, plainHttp }: Source) {
     this.#origin = `${plainHttp ? 'http' : 'https'}://${host === 'docker.io' ? 'registry-1.docker.io' : host}`;
     this.#basic = login && basicHeader(login);
-    // The usual CAs count too, because layers often lie at a public service.
+    // The default CAs are trusted too, because layers are often hosted on a public service.
     this.#http = new HttpClient({ ca });
   }
 
-  /** Resolves with an answer of any status. Throws when there is none. */
+  /** Resolves with the response, whatever its status. Throws if there is no response. */
   async ask(path: string, asking: Asking): Promise<IncomingMessage> {
     const url = new URL(this.#origin + path);
     const { answer, isOwn } = await this.#follow(url, this.#authorization, asking);
-    // Only the registry itself may say where its password goes.
+    // Only the registry itself may decide where its credentials are sent.
     if (answer.statusCode !== 401 || !isOwn) return answer;
     const challenge = answer.headers['www-authenticate'] ?? '';
     const proof = /^bearer /i.test(challenge) ? await this.#token(challenge, asking.signal) : this.#basic;
@@ -46,7 +49,7 @@ export class RegistryClient {
     return (await this.#follow(url, proof, asking)).answer;
   }
 
-  /** Undefined: the login is refused. */
+  /** Returns undefined if the credentials are rejected. */
   async #token(challenge: string, signal: AbortSignal): Promise<string | undefined> {
     const part = (name: string) => new RegExp(`\\b${name}="([^"]*)"`, 'i').exec(challenge)?.[1];
     const url = new URL(part('realm') ?? '', this.#origin);
@@ -64,7 +67,10 @@ export class RegistryClient {
     );
   }
 
-  /** Follows redirects. Only the first host gets `authorization`. `isOwn`: the answer is from that host. */
+  /**
+   * Follows redirects, sending `authorization` only to the first origin. `isOwn` is true if that origin sent the
+   * response.
+   */
   async #follow(first: URL, authorization: string | undefined, asking: Asking) {
     for (let url = first, turn = 0; turn <= redirectsMax; turn++) {
       const isOwn = url.origin === first.origin;

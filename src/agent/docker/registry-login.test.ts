@@ -26,7 +26,7 @@ function folderWith(config: object | string): string {
   return folder;
 }
 
-test('what docker login left is found by registry, in its older spelling too', async () => {
+test('finds docker login credentials by registry, including legacy keys', async () => {
   const folder = folderWith({
     auths: {
       [hub]: basic('ann:a:b'),
@@ -44,12 +44,12 @@ test('what docker login left is found by registry, in its older spelling too', a
   expect(await login('other.example.org/app')).toBeUndefined();
 });
 
-test('without a login, or with a file that cannot be read, the pull is anonymous', async () => {
+test('pulls anonymously if the config file is missing or invalid', async () => {
   expect(await loginFor('app', silentLog, '/nowhere')).toBeUndefined();
   expect(await loginFor('app', silentLog, folderWith('{'))).toBeUndefined();
 });
 
-test('[diego 40] a program that keeps the secrets is asked; one that is not there is passed over', async () => {
+test('[diego 40] uses a credential helper, and skips one that is not installed', async () => {
   const folder = folderWith({
     credHelpers: { 'a.example.org': 'skep-test' },
     credsStore: 'skep-not-there',
@@ -72,7 +72,7 @@ test('[diego 40] a program that keeps the secrets is asked; one that is not ther
 test.each([
   ['credentials not found in native keychain', []],
   ['cannot write /root/.cache', [expect.stringContaining('cannot write /root/.cache')]],
-])('a program that fails with "%s" is logged only when it is broken', async (words, reasons) => {
+])('a credential helper that fails with "%s" is logged only if it is broken', async (words, reasons) => {
   const folder = folderWith({ credsStore: 'skep-test' });
   writeFileSync(join(folder, 'docker-credential-skep-test'), `#!/bin/sh\necho ${words}; exit 1`, {
     mode: 0o755,

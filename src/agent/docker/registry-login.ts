@@ -1,6 +1,6 @@
 /**
- * The login for a registry. Engines do not store logins: the client sends one with each pull. These are the logins that
- * `docker login` has stored on this host for the user of the agent.
+ * Reads the registry credentials that `docker login` stored for the agent's user. Engines do not store credentials, so
+ * the client sends them with each pull.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -22,17 +22,17 @@ export interface RegistryLogin {
 /** The file that `docker login` writes. */
 interface DockerConfig {
   readonly auths?: Readonly<Record<string, { readonly auth?: string; readonly identitytoken?: string }>>;
-  /** Programs that keep the secrets, `docker-credential-NAME`: for single registries, and for all others. */
+  /** Credential helpers (`docker-credential-NAME`) per registry. `credsStore` is the default for all others. */
   readonly credHelpers?: Readonly<Record<string, string>>;
   readonly credsStore?: string;
 }
 
 const dockerHub = 'https://index.docker.io/v1/';
 const helperDeadlineMs = 10_000;
-/** The user name that such a program returns when the secret is a token. */
+/** The username that a credential helper returns when the secret is a token. */
 const tokenName = '<token>';
 
-/** Undefined when there is no login. The pull is then anonymous. */
+/** Returns undefined if there are no credentials, in which case the pull is anonymous. */
 export async function loginFor(
   image: string,
   log: Log,
@@ -78,14 +78,14 @@ export function storedLogin({ auths = {} }: DockerConfig, registry: string): Reg
 /** Older clients wrote `https://registry.example.org/v1/`. */
 const hostOf = (name: string): string => name.replace(/^https?:\/\//, '').replace(/\/.*$/, '');
 
-/** Undefined when the program has no login for this registry, or does not work. */
+/** Returns undefined if the helper has no credentials for this registry, or fails. */
 async function askHelper(name: string, registry: string, log: Log): Promise<RegistryLogin | undefined> {
   const program = `docker-credential-${name}`;
   const answer = runShortProgram(program, ['get'], { deadlineMs: helperDeadlineMs, input: registry }).then(
     ({ stdout }) => stdout,
     (error: unknown) => {
       const { stdout } = outputOfFailure(error);
-      // Without a login the program says so in its output and exits with status 1.
+      // A helper without credentials prints this message and exits with status 1.
       if (/credentials not found/i.test(stdout)) return '{}';
       throw new Error(`${messageOf(error)} ${stdout}`.trim().slice(0, 500));
     },

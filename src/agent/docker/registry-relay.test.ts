@@ -1,4 +1,4 @@
-/** A registry as Harbor and GitLab have it: a private CA, a service for tokens, and layers at another address. */
+/** Uses a registry set up like Harbor or GitLab: a private CA, a token service, and layers at another address. */
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import type { RequestListener } from 'node:http';
@@ -56,7 +56,7 @@ function tested(source: Source, clock = virtualClock()): Promise<void> {
   return runtime.testSource(source, new AbortController());
 }
 
-test('the relay renews its token, follows a redirect without it, and serves only the engine', async () => {
+test('the relay renews its token, omits it on redirects, and serves only the engine', async () => {
   const { source, valid } = await registry();
   const relay = await openRelay(source);
   onTestFinished(() => relay.close());
@@ -72,7 +72,7 @@ test('the relay renews its token, follows a redirect without it, and serves only
   expect((await ask(relay.login, 'DELETE')).status).toBe(404);
 });
 
-test('the test of a login says what is wrong', async () => {
+test('testing credentials reports the reason for a failure', async () => {
   const { source } = await registry();
   await tested(source);
   await expect(tested({ ...source, login: { ...login, password: 'old' } })).rejects.toThrow(
@@ -84,7 +84,7 @@ test('the test of a login says what is wrong', async () => {
   await expect(tested({ ...source, host })).rejects.toThrow('an error page (HTTP status 200)');
 });
 
-test('the test of a login gives up on a silent registry', async () => {
+test('testing credentials times out if the registry does not respond', async () => {
   const [clock, asked] = [virtualClock(), vi.fn<RequestListener>()];
   const failed = expect(tested({ host: await serve(asked), ca }, clock)).rejects.toThrow(
     'did not respond within 10 s',

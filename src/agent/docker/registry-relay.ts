@@ -1,6 +1,6 @@
 /**
- * An engine takes a private CA or plain HTTP only from its own settings, which belong to the operator of the host. But it
- * talks to loopback without TLS. So the agent listens there for one pull, and passes the requests on.
+ * A loopback proxy for a single pull. Engines accept a private CA or plain HTTP only through their own settings, which
+ * belong to the host's operator, but they do not require TLS on loopback.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
@@ -13,9 +13,9 @@ const passedHeaders = ['content-type', 'content-length', 'content-range', 'docke
 type Listener = (line: object) => void;
 
 export interface Relay extends LoopbackRegistry {
-  /** Why the registry last gave no answer. The engine knows only that the relay failed. */
+  /** The last error reaching the registry. The engine only sees that the relay failed. */
   failure(): unknown;
-  /** Tells how far each layer is, in the lines that Docker sends during a pull. */
+  /** Reports each layer's progress in the format of Docker's pull output. */
   watch(listener: Listener): void;
 }
 

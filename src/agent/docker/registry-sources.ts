@@ -1,4 +1,4 @@
-/** Leads the engine to an image: to each mirror and then to the registry, with the right login. */
+/** Points the engine at each mirror of an image and then at its registry, with the right credentials. */
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { registryHostOf, repositoryOf, splitImage } from '../../model/image-name.ts';
@@ -11,9 +11,9 @@ import type { Relay } from './registry-relay.ts';
 
 const testDeadlineMs = 10_000;
 
-/** What to ask the engine for. */
+/** How the engine reaches an image at one source. */
 export interface Way {
-  /** The image without tag and digest. It has another name at a mirror, and at a relay. */
+  /** The image name without tag or digest. It differs at a mirror or relay. */
   readonly name: string;
   readonly login: RegistryLogin | undefined;
   readonly relay?: Relay;
@@ -21,13 +21,13 @@ export interface Way {
 
 interface Wanted extends EngineCall {
   readonly image: string;
-  /** Empty: only the registry, as this host knows it. */
+  /** If empty, only the image's registry is used, with this host's own settings. */
   readonly sources: readonly Source[];
 }
 
 const needsRelay = ({ ca, plainHttp }: Source): boolean => ca !== undefined || plainHttp === true;
 
-/** Runs `work` for one source after the other, until it succeeds. Throws the error of the last one. */
+/** Tries `work` on each source in order until it succeeds. Throws the last source's error. */
 export async function fromSources<T>(
   engine: Engine,
   wanted: Wanted,
@@ -44,7 +44,10 @@ export async function fromSources<T>(
   }
 }
 
-/** A password of ECR lasts 12 hours, but the credential helper of the host always has a new one. */
+/**
+ * Falls back to the host's credentials. An ECR password expires after 12 hours, but a credential helper always has a
+ * fresh one.
+ */
 async function withEitherLogin<T>(
   engine: Engine,
   wanted: Wanted,
@@ -104,7 +107,7 @@ const movedTo = (place: string, image: string): string => place + repositoryOf(i
 const engineLogin = ({ host, login }: Pick<Source, 'host' | 'login'>) =>
   login && { ...login, serveraddress: registryOf(`${host}/a`) };
 
-/** A registry that limits pulls also wants a login, but it has not refused one. */
+/** A rate limit also calls for a login, but does not mean that the credentials were rejected. */
 const isRefusal = (error: unknown): boolean =>
   error instanceof StartError && error.crashCause.code === 'image-login' && !error.retryable;
 
@@ -114,7 +117,7 @@ function unreachable(what: string, { host }: Source, failure: unknown): StartErr
   return new StartError('Unavailable', `cannot ${what}: ${said}`, { code: 'image-unreachable', said });
 }
 
-/** Goes the same way as a pull. Throws `InvalidRequest` when the registry refuses the login. */
+/** Tests a source by connecting as a pull would. Throws `InvalidRequest` if the registry rejects the credentials. */
 export async function testSource(engine: Engine, source: Source, signal: AbortSignal): Promise<void> {
   const { host, login } = source;
   const late = () => new SkepError('Timeout', `${host} did not respond within ${testDeadlineMs / 1_000} s`);

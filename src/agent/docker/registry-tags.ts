@@ -1,6 +1,6 @@
 /**
- * Asks a registry what it has under a name. The engine fetches the manifest for that, and Docker Hub counts this as a
- * pull. It does not count HEAD. So the engine is asked again only when HEAD does not confirm its last answer.
+ * Resolves an image name at its registry. The engine does so by fetching the manifest, which Docker Hub counts as a
+ * pull. HEAD is not counted, so the engine is queried again only if HEAD does not confirm the cached result.
  */
 import { type RegistryImage, registryImageSchema } from '../../api/images/image-shapes.ts';
 import { withDeadline } from '../../base/clock.ts';
@@ -14,9 +14,9 @@ import type { Engine } from './engine.ts';
 import { readEngineInfo } from './engine-info.ts';
 import { fromSources, type Way } from './registry-sources.ts';
 
-/** The user hears after 3 s that there is no answer. A late one still shows that the registry works. */
+/** The user sees a timeout after 3 s, but a late response still shows that the registry works. */
 const registryDeadlineMs = 15_000;
-/** The engine may have a proxy that this process lacks. It then needs the rest of the 3 s. */
+/** Leaves the rest of the 3 s for the engine, which may have a proxy that this process lacks. */
 const headDeadlineMs = 1_200;
 const rememberedMax = 512;
 
@@ -34,14 +34,14 @@ interface DistributionAnswer {
 
 export class RegistryTags {
   readonly #engine: Engine;
-  /** The last answer of the engine for each image. */
+  /** The engine's last result for each image. */
   readonly #known = new Map<string, RegistryImage>();
 
   constructor(engine: Engine) {
     this.#engine = engine;
   }
 
-  /** Sends the same login as a pull. */
+  /** Uses the same credentials as a pull. */
   async ask(image: string, sources: readonly Source[], signal: AbortSignal): Promise<RegistryImage> {
     const engine = this.#engine;
     const what = `query the registry for image ${image}`;
@@ -63,14 +63,14 @@ export class RegistryTags {
     return answer;
   }
 
-  /** The digest. Undefined: the engine has to find out, and to say why it cannot. */
+  /** Returns the digest, or undefined to leave the lookup and any error reporting to the engine. */
   async #head({ name, login }: Way, image: string, signal: AbortSignal): Promise<string | undefined> {
     const host = registryHostOf(name);
     const { RegistryClient } = await import('./registry-client.ts');
     const { username, password } = login ?? {};
     const client = new RegistryClient({
       host,
-      // As the engine does. A relay listens there too.
+      // Use plain HTTP on loopback, as the engine does. Relays listen there too.
       plainHttp: isLoopback(splitPort(host)?.host ?? host),
       login: username && password ? { username, password } : undefined,
     });
@@ -87,7 +87,7 @@ export class RegistryTags {
 
 function imageIn({ Descriptor, Platforms }: DistributionAnswer, what: string): RegistryImage {
   const named = (Platforms ?? []).map(({ os, architecture }) => platformOf(os, architecture));
-  // Build tools store notes about an image beside it, for a platform that they call unknown.
+  // Build tools store attestations alongside an image, under the platform "unknown".
   const platforms = named.filter(({ os }) => os !== '' && os !== 'unknown');
   const answer = registryImageSchema.safeParse({ digest: Descriptor?.digest, platforms });
   if (answer.success) return answer.data;

@@ -1,6 +1,6 @@
 /**
- * Asks a registry whether it has a newer image. Docker Hub counts the GET of a manifest as a pull, so this sends HEAD,
- * and never asks the engine. Only when a tag has moved does it read the two lists of platforms.
+ * Checks a registry for newer images. Docker Hub counts a manifest GET as a pull, so this sends HEAD and bypasses the
+ * engine. The old and new image indexes are fetched only when a tag has moved.
  */
 
 import type { IncomingMessage } from 'node:http';
@@ -32,7 +32,7 @@ import { manifestTypes } from './registry-tags.ts';
 
 const requestDeadlineMs = 15_000;
 const pageTags = 1_000;
-/** Quay gives 100 tags a page, and a repository with a tag for each commit may have 200,000. */
+/** Quay returns 100 tags per page, and a repository that tags every commit may have 200,000. */
 export const pagesMax = 2_000;
 /** The leader waits 2 minutes for the cell. */
 export const listMaxMs = 90_000;
@@ -69,7 +69,7 @@ class Refusal extends Error {
   }
 }
 
-/** Tries the mirrors and then the registry, as a pull does. Throws only the reason of the signal. */
+/** Tries the mirrors and then the registry, as a pull does. Throws only if the signal aborts. */
 export async function imageNews(
   tools: Tools,
   question: NewsQuestion,
@@ -99,13 +99,13 @@ async function askSource(
   try {
     const { username, password } = source.login ?? (await loginFor(name, tools.log)) ?? {};
     const login = username && password ? { username, password } : undefined;
-    // The engine, too, speaks plain HTTP on loopback.
+    // The engine also uses plain HTTP on loopback.
     const plainHttp =
       source.plainHttp ?? (source.ca === undefined && isLoopback(splitPort(host)?.host ?? host));
     const client = new RegistryClient({ host, login, ca: source.ca, plainHttp });
     const repository = new Repository(tools, client, name, signal);
     news.digest = await repository.digestOf(tag).catch(async (error: unknown) => {
-      // Some registries delete a version when the next one comes.
+      // Some registries delete a version when the next is published.
       if (error instanceof Refusal && error.status === 404 && hasSeries(tag))
         news.later = (await otherVersions(repository, tag)).later;
       throw error;
@@ -131,7 +131,10 @@ async function otherVersions(repository: Repository, tag: string): Promise<Image
   return { later: { tag: later, digest: await repository.digestOf(later) } };
 }
 
-/** The digest of a tag also changes with the image of a platform that no cell has. In doubt, two digests differ. */
+/**
+ * A tag's digest also changes when the image for a platform that no cell uses changes. If unsure, treat the images as
+ * different.
+ */
 async function sameImages(
   repository: Repository,
   digest: string,
@@ -152,7 +155,7 @@ async function sameImages(
 }
 
 class Repository {
-  /** The digests of `digestOf` that name a list of platforms. */
+  /** The digests from `digestOf` that refer to a multi-platform index. */
   readonly indexes = new Set<string>();
   readonly #tools: Tools;
   readonly #client: RegistryClient;
@@ -206,7 +209,7 @@ class Repository {
       query = await this.#ask('GET', `/tags/list${query}`, 'its list of tags', async (answer) => {
         const { tags } = await readAs(pageSchema, 'list of tags', answer);
         for (const tag of tags ?? []) if (isVersionTag(tag)) versions.add(tag);
-        // Only the query counts, so the login never goes to another host.
+        // Use only the link's query, so credentials are never sent to another host.
         return /<[^>?]*(\?[^>]*)>\s*;\s*rel="?next/.exec(String(answer.headers['link']))?.[1];
       });
     }

@@ -1,4 +1,4 @@
-/** Docker answers nothing about a container whose start hangs. */
+/** Docker does not respond to requests about a container whose start hangs. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -10,7 +10,7 @@ import { CellVolumes } from '../volumes/cell-volumes.ts';
 import { labelsOf } from './container-view.ts';
 import { dockerRuntime } from './docker-runtime.ts';
 
-test('a stuck container does not hide which others mount a volume', async () => {
+test('a stuck container does not block listing the containers that mount a volume', async () => {
   const owner = { clusterId: 'c', cellId: 'cell' as CellId, address: '127.0.0.1' };
   const Labels = labelsOf({ ...owner, kind: 'lrp', guid: 'web', index: 0, instanceGuid: 'i' });
   let requests = 0;

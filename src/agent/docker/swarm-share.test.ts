@@ -1,4 +1,4 @@
-/** What a Swarm of one node cannot show: a worker, a manager without a quorum, and the calls on a host without Swarm. */
+/** Covers what a single-node Swarm cannot: a worker, a manager without quorum, and a host without Swarm. */
 import { expect, test } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { silentLog } from '../../base/log.ts';
@@ -28,24 +28,24 @@ function engineWith(Swarm: object) {
   };
 }
 
-test('a host without Swarm makes no further call', async () => {
+test('makes no extra calls on a host without Swarm', async () => {
   const { asked, info, swarmPorts } = engineWith({ LocalNodeState: 'inactive' });
   expect([(await info(how)).swarm, await swarmPorts(how)]).toEqual([undefined, []]);
   expect(asked).toEqual(['/info', '/version']);
 });
 
-test('a worker counts limits, and finds the ports of the ingress network', async () => {
+test('a worker sums memory limits and finds the ingress ports', async () => {
   const { info, swarmPorts } = engineWith({ LocalNodeState: 'active' });
   expect((await info(how)).swarm).toEqual({ memoryMb: 256 });
   expect(await swarmPorts(how)).toEqual([{ port: 8080, protocol: 'tcp', service: 'web' }]);
 });
 
-test('a manager without a quorum still counts limits, and its engine answers', async () => {
+test('a manager without quorum still sums memory limits and responds', async () => {
   const { info, swarmPorts } = engineWith({ LocalNodeState: 'active', ControlAvailable: true });
   expect([(await info(how)).swarm, await swarmPorts(how)]).toEqual([{ memoryMb: 256 }, []]);
 });
 
-test('a manager whose Swarm has lost its leader is not taken for a dead engine', async () => {
+test('a manager whose Swarm has lost its leader is not mistaken for a dead engine', async () => {
   const { answers, info } = engineWith({ LocalNodeState: 'active', ControlAvailable: true });
   const before = await info(how);
   delete answers['/info'];
@@ -54,7 +54,7 @@ test('a manager whose Swarm has lost its leader is not taken for a dead engine',
   await expect(info(how)).rejects.toThrow('no quorum');
 });
 
-test('a worker that does not tell about itself is a dead engine', async () => {
+test('a worker whose /info fails is treated as a dead engine', async () => {
   const { answers, info } = engineWith({ LocalNodeState: 'active' });
   await info(how);
   delete answers['/info'];

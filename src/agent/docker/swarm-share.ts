@@ -1,4 +1,4 @@
-/** Finds out what Docker Swarm takes of this host. On a host without Swarm it makes no call of its own. */
+/** Finds the memory and ports that Docker Swarm uses on this host. Makes no extra calls on a host without Swarm. */
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type SwarmPort, steadyMb } from '../core/swarm.ts';
@@ -8,7 +8,7 @@ import { type EngineInfo, readEngineInfo } from './engine-info.ts';
 
 const serviceLabel = 'com.docker.swarm.service.name';
 const taskLabel = 'com.docker.swarm.task.id';
-/** Below what the callers wait for: a slow Swarm must not make the engine or the cell look dead. */
+/** Shorter than the callers' timeouts, so a slow Swarm does not make the engine or the cell look dead. */
 const memoryDeadlineMs = 4_000;
 const portsDeadlineMs = 2_000;
 const taskDeadlineMs = 1_000;
@@ -22,7 +22,7 @@ interface Listed {
 
 interface Share {
   readonly bytes: number;
-  /** When it was measured. Absent: it is a reservation or a limit, which stays. */
+  /** When usage was measured. Omitted for a reservation or limit, which does not change. */
   readonly at?: number;
 }
 
@@ -34,7 +34,7 @@ export function besideSwarm(engine: Engine): Required<Pick<Runtime, 'info' | 'sw
   let role: EngineInfo['swarmRole'];
   let memoryMb = 0;
 
-  /** What was found until a failure counts, and the next look continues from there. */
+  /** Keeps partial results after a failure, so the next check continues from there. */
   async function look(deadlineMs: number, outer: AbortSignal, work: (get: Get) => Promise<void>) {
     const late = () =>
       new SkepError('Timeout', `Docker did not report its Swarm status within ${deadlineMs} ms`);
@@ -85,7 +85,10 @@ export function besideSwarm(engine: Engine): Required<Pick<Runtime, 'info' | 'sw
 const tasksOf = (get: Get): Promise<Listed[]> =>
   get(`/containers/json?filters=${encodeURIComponent(JSON.stringify({ label: [taskLabel] }))}`);
 
-/** Only managers know reservations, and only while they have a quorum. 0: neither that nor a limit. */
+/**
+ * Returns a task's memory reservation or limit, or 0 if it has neither. Only managers with quorum know Swarm's
+ * reservations.
+ */
 async function promisedTo({ Id, Labels }: Listed, isManager: boolean, get: Get): Promise<number> {
   type Task = { Spec?: { Resources?: { Reservations?: { MemoryBytes?: number } } } };
   type Inspected = { HostConfig: { Memory?: number; MemoryReservation?: number } };
@@ -95,7 +98,7 @@ async function promisedTo({ Id, Labels }: Listed, isManager: boolean, get: Get):
   return task?.Spec?.Resources?.Reservations?.MemoryBytes || MemoryReservation || Memory || 0;
 }
 
-/** Without the cache that the kernel can drop, as `docker stats` counts. */
+/** Returns memory usage without reclaimable cache, as `docker stats` does. */
 async function usedBy(id: string, get: Get): Promise<number> {
   type Stats = { memory_stats?: { usage?: number; stats?: Record<string, number | undefined> } };
   const answer = await get<Stats>(`/containers/${id}/stats?stream=false&one-shot=true`);
@@ -118,7 +121,7 @@ async function ingressOfManager(get: Get): Promise<SwarmPort[]> {
   );
 }
 
-/** A worker may list no services. Its ingress network names them, with ports but without protocols. */
+/** A worker cannot list services. Its ingress network lists them with their ports, but without protocols. */
 async function ingressOfWorker(get: Get): Promise<SwarmPort[]> {
   const ingress = (await get<{ Id: string; Ingress?: boolean }[]>('/networks')).find((one) => one.Ingress);
   if (ingress === undefined) return [];

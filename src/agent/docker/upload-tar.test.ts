@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { Engine } from './engine.ts';
 import { uploadTar } from './upload-tar.ts';
 
-test('an upload that has ended closes its connection', async () => {
+test('closes the connection after an upload', async () => {
   const server = createServer({ keepAliveTimeout: 0 }, (request, answer) => {
     request.resume().on('end', () => answer.end('loaded'));
   }).listen(0, '127.0.0.1');

@@ -1,4 +1,4 @@
-/** Sends a tar to the engine. dockerode does not say when it has written a chunk, so each would need new memory. */
+/** Uploads a tar to the engine. dockerode does not report when a chunk is written, so buffers could not be reused. */
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { json } from 'node:stream/consumers';
@@ -7,18 +7,18 @@ import { type Engine, openConnection } from './engine.ts';
 interface Upload {
   readonly method: 'PUT' | 'POST';
   readonly path: string;
-  /** Gets the body of an answer with status 200. */
+  /** Reads the body of a 200 response. */
   readonly read?: (answer: IncomingMessage) => Promise<void>;
 }
 
-/** Asks for the next chunk when the last one is written. Throws the error of the tar, or else that of the engine. */
+/** Reads each chunk only after the previous one is written. Throws the tar's error, or else the engine's. */
 export async function uploadTar(
   { address }: Engine,
   { read, ...target }: Upload,
   tar: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
 ): Promise<void> {
-  // Without keep-alive, an engine that refuses would close before its reason can be read.
+  // Without keep-alive, an engine that rejects the upload would disconnect before its error can be read.
   const headers = { 'content-type': 'application/x-tar', connection: 'keep-alive' };
   const connection = openConnection(address);
   const upload = request({ ...target, headers, signal, createConnection: () => connection });
@@ -39,7 +39,7 @@ export async function uploadTar(
     await Promise.race([answered, send().then(() => answered)]);
   } finally {
     upload.destroy();
-    // A request that has ended leaves its connection open, and that would keep a command alive.
+    // A finished request leaves its connection open, which would keep the CLI from exiting.
     connection.destroy();
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Node unpacks only the first frame of zstd. But pzstd and layers of the kind zstd:chunked have many. So this finds where
- * each frame ends (RFC 8878), and gives it to Node alone.
+ * Node decompresses only the first zstd frame, but pzstd output and zstd:chunked layers have many. This finds the frame
+ * boundaries (RFC 8878) and passes each frame to Node separately.
  */
 import { pipeline } from 'node:stream/promises';
 import { createZstdDecompress } from 'node:zlib';

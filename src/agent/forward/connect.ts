@@ -1,4 +1,4 @@
-/** Connects to a port of a container: from the host if that is possible, or else through a relay. */
+/** Connects to a container port, directly from the host if possible and otherwise through a relay. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { type Clock, withDeadline } from '../../base/clock.ts';
@@ -16,19 +16,19 @@ const keepAliveMs = 15_000;
 export interface Ways {
   readonly clock: Clock;
   readonly witness: Witness | undefined;
-  /** The addresses of the containers of such an engine mean other machines on the host. */
+  /** With a rootless engine, connecting to a container's address from the host would reach another machine. */
   readonly isRootless: boolean;
-  /** Absent: this host has no static busybox. */
+  /** Undefined if this host has no static busybox. */
   readonly relays: Pick<Relays, 'connect'> | undefined;
 }
 
-/** Where programs listen, such as `8080` and `127.0.0.1:9000`. Undefined: the host cannot see it. */
+/** Returns the container's listeners, such as `8080` and `127.0.0.1:9000`, or undefined if the host cannot see them. */
 function listenersOf({ witness }: Ways, container: Container): readonly string[] | undefined {
   const sight = witness?.see(container);
   return typeof sight === 'object' ? sight.listens : undefined;
 }
 
-/** Undefined when something listens on the port, or when nobody can tell. */
+/** Returns an error if the port is known to have no listener. */
 export function closedPort(ways: Ways, container: Container, port: number): SkepError | undefined {
   const listeners = listenersOf(ways, container);
   if (listeners === undefined || listeners.some((one) => one.split(':').at(-1) === `${port}`))
@@ -38,7 +38,7 @@ export function closedPort(ways: Ways, container: Container, port: number): Skep
   });
 }
 
-/** @param container the one that has the network of the instance */
+/** @param container the container that owns the instance's network */
 export async function connectTo(
   ways: Ways,
   container: Container,
@@ -63,7 +63,7 @@ export async function connectTo(
   return await ways.relays.connect(container, isOnlyV6 ? '::1' : '127.0.0.1', port, signal);
 }
 
-/** Undefined when it is refused or gets no answer. */
+/** Returns undefined if the connection is refused or times out. */
 async function connectFromHost(
   clock: Clock,
   host: string,

@@ -1,6 +1,6 @@
 /**
- * Reaches ports that the host cannot reach, such as those on the loopback address of a container. The agent may not
- * enter a namespace. So a relay does: an empty container with the host's busybox, which joins that network.
+ * Reaches ports that the host cannot, such as those on a container's loopback address. The agent is not allowed to
+ * enter namespaces, so it uses a relay: an empty container with the host's busybox that joins the target's network.
  */
 import type { Timer } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -12,7 +12,7 @@ import type { ProcessStream } from '../runtime.ts';
 import { toolsPath } from '../steps/core/runner-script.ts';
 import { standInOwner } from '../steps/ports.ts';
 
-/** The next connection usually comes soon. Podman removes no container while a relay uses its network. */
+/** Linger for the next connection, but briefly: Podman cannot remove a container while a relay uses its network. */
 export const lingerMs = 5_000;
 /** If the agent is killed, the next one removes the relay. */
 const lifeSeconds = 365 * 86_400;
@@ -25,14 +25,14 @@ interface Relay {
 
 export class Relays {
   readonly #cell: CellContext;
-  /** By the id of the container that has the network. */
+  /** Keyed by the ID of the container that owns the network. */
   readonly #relays = new Map<string, Relay>();
 
   constructor(cell: CellContext) {
     this.#cell = cell;
   }
 
-  /** The connection lasts until the signal aborts, which it must. */
+  /** The caller must abort the signal to release the connection. */
   async connect(container: Container, host: string, port: number, signal: AbortSignal): Promise<Pipe> {
     signal.throwIfAborted();
     const relay = this.#relays.get(container.id) ?? { id: this.#start(container), users: 0 };
@@ -119,10 +119,10 @@ function pipeOf(process: ProcessStream, port: number): Pipe {
   }
   return {
     output: output(),
-    // When nc has ended, its output says why.
+    // If nc has exited, the output stream reports why.
     write: (data) => process.write(data).catch(() => undefined),
     end: () => process.endInput(),
-    // The signal ends the process.
+    // Aborting the signal kills the process.
     reset: () => undefined,
   };
 }

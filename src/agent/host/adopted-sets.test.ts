@@ -19,7 +19,7 @@ async function adopted() {
   return { volume, path, folders: open() };
 }
 
-test('an adopted set is the Docker volume, which is never overwritten or deleted', async () => {
+test('an adopted set uses the Docker volume in place, and never overwrites or deletes it', async () => {
   const { volume, path, folders } = await adopted();
   expect(await folders.read('s1')).toMatchObject({ isComplete: true, docker: { name: 'shop_data' } });
   expect(folders.pathOf('s1')).toBe(path);
@@ -29,7 +29,7 @@ test('an adopted set is the Docker volume, which is never overwritten or deleted
   expect(existsSync(join(path, 'rows'))).toBe(true);
 });
 
-test('a Docker volume that was removed and created again is not the set', async () => {
+test('a recreated Docker volume is not mistaken for the adopted set', async () => {
   const { volume, path, folders } = await adopted();
   rmSync(volume, { recursive: true });
   mkdirSync(path, { recursive: true });

@@ -1,4 +1,4 @@
-/** Brings changes from one directory to another of the same disk. The copies share their blocks with the originals. */
+/** Applies changes from one directory to another on the same disk, using reflinks. */
 import * as fs from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import type { Clock } from '../../base/clock.ts';
@@ -16,11 +16,13 @@ interface Call {
 export interface Cloning {
   readonly from: string;
   readonly to: string;
-  /** `true`: programs write to `from` meanwhile. What they get in the way of is left out, so list `to` afterwards. */
+  /**
+   * Whether programs are still writing to `from`. Files that fail to copy are then skipped, so list `to` afterwards.
+   */
   readonly isLive: boolean;
 }
 
-/** A name that is replaced while cp reads its directory may come twice. cp must not write through a link then. */
+/** cp may see a name twice if it is replaced while its directory is read, and must not then write through a symlink. */
 const clone = ['cp', '-a', '--reflink=always', '--remove-destination'];
 const remove = ['rm', '-rf', '--one-file-system', '--'];
 
@@ -48,7 +50,9 @@ export async function cloneChanges(
   if (directories.length > 0) await copyAttributes({ from, to, isLive }, directories, source, call);
 }
 
-/** The containers have chosen what the root holds, so a link there may lead anywhere. None stays on the way to a directory. */
+/**
+ * Replaces any symlink on the path to each directory. Containers control the contents, so a link could point anywhere.
+ */
 async function makeDirectories(root: string, directories: readonly string[]): Promise<void> {
   const made = new Set(['']);
   async function make(directory: string): Promise<void> {
@@ -63,7 +67,7 @@ async function makeDirectories(root: string, directories: readonly string[]): Pr
   for (const directory of directories) await make(directory);
 }
 
-/** Each file is cloned under one name. Its others become links to that. */
+/** Each file is cloned under one name. Its other names become hard links. */
 function splitNames(files: Listing, source: Listing) {
   const firstNames: string[] = [];
   const otherNames: { readonly path: string; readonly first: string }[] = [];
@@ -72,7 +76,7 @@ function splitNames(files: Listing, source: Listing) {
     for (const { path, inode, links, ctime } of filesOf(directory)) {
       // A live listing may have a name twice: as a link, and as the directory that has replaced it.
       if (source.has(path)) continue;
-      // Each subvolume of btrfs counts its inodes anew.
+      // Inode numbers repeat across btrfs subvolumes.
       const first = linked.get(`${inode} ${ctime}`);
       if (first !== undefined) otherNames.push({ path, first });
       else firstNames.push(path);
@@ -81,7 +85,10 @@ function splitNames(files: Listing, source: Listing) {
   return { firstNames, otherNames };
 }
 
-/** Owner, mode, time, ACLs and extended attributes of the directories, and of those above them. cp cannot do that alone. */
+/**
+ * Copies the owner, mode, time, ACLs and extended attributes of the directories and their parents, which cp cannot do
+ * on its own.
+ */
 function copyAttributes(
   { from, to, isLive }: Cloning,
   directories: readonly string[],
@@ -89,7 +96,7 @@ function copyAttributes(
   call: Call,
 ): Promise<void> {
   const root = source.get('');
-  // To name the root would list all its files. One of them brings its attributes too.
+  // Naming the root would list all its files. Naming one of them also copies the root's attributes.
   const [{ path: viaFile } = { path: '' }] = root ? filesOf(root) : [];
   const paths = directories.map((path) => path || viaFile);
   const onlyDirectories = ['--files-from=-', '--from0', '--dirs', '--existing', '--ignore-existing'];
@@ -98,7 +105,7 @@ function copyAttributes(
 }
 
 /**
- * Makes a directory that has the names of the entries in some directories, and none of their content. Returns its path.
+ * Creates a tree of empty placeholders for the entries of `directories`, and returns its path.
  * @param directories each ends with a slash
  */
 export async function makeNames(
@@ -121,13 +128,13 @@ export async function makeNames(
 
 interface Run extends Call {
   readonly cwd?: string;
-  /** For its standard input. */
+  /** Written to the program's stdin. */
   readonly paths?: readonly string[];
   /** Only a full disk counts as a failure. */
   readonly mayFail?: boolean;
 }
 
-/** Only xargs can pass on a name that is not UTF-8. */
+/** Uses xargs, because Node cannot pass arguments that are not UTF-8. */
 async function runOnPaths(command: readonly string[], paths: readonly string[], options: Run): Promise<void> {
   if (paths.length > 0) await run(['xargs', '-0', ...command], { ...options, paths });
 }

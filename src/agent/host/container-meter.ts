@@ -1,6 +1,6 @@
 /**
- * Measures what a container uses, from its control groups and network counters. It needs six small reads for each
- * container, four of them for CPU, memory and network, and starts no process.
+ * Measures a container's resource usage from its cgroups and network counters. Takes six small reads per container,
+ * four of them for CPU, memory and network, and spawns no process.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { messageOf } from '../../base/core/errors.ts';
@@ -24,13 +24,13 @@ import { parseContainerNetwork } from '../core/proc-files.ts';
 import type { ContainerReading } from '../core/stats-rates.ts';
 import type { UsageReading } from '../core/usage-history.ts';
 
-// The kernel makes these files when they are read. They are small and never on a disk. To read them at once takes a
-// tenth of the time of asynchronous reads.
+// The kernel generates these small files on demand, without disk I/O. Synchronous reads take a tenth of the time of
+// asynchronous ones.
 
 /** Larger than any of these files, even with hundreds of network interfaces. */
 const buffer = Buffer.allocUnsafe(256 * 1024);
 
-/** The text of the file. Throws the error of the system. */
+/** Returns the file's text. Throws the system error on failure. */
 export function readKernelFile(path: string): string {
   const file = openSync(path, 'r');
   try {
@@ -51,21 +51,24 @@ export function hasGone(error: unknown): boolean {
   return code === 'ENOENT' || code === 'ESRCH' || code === 'ENODEV';
 }
 
-/** What does not change while the container lives, and when it was read last. */
+/** A container's fixed properties, and when it was last read. */
 interface Known {
   readonly folders: CgroupDirectories | undefined;
   readonly limitBytes: number | undefined;
-  /** Whether this kernel counts disk traffic there. */
+  /** Whether the kernel accounts for disk I/O in these cgroups. */
   readonly countsDisk: boolean;
   readAt: number;
-  /** The last reading of its memory and network, and the CPU until then. */
+  /** The last memory and network reading, with the CPU time at that point. */
   last?: UsageReading;
 }
 
-/** All containers are read every 15 s. So one that was not read for so long has ended. */
+/** Containers are read every 15 s, so one that goes unread for this long has exited. */
 const endedAfterMs = 60_000;
 
-/** A container that uses no CPU cannot ask for memory, or send. So both are only read this often: the host may take memory back. */
+/**
+ * A container that uses no CPU cannot allocate memory or send data, so both are reread only at this interval, in case
+ * the host has reclaimed memory.
+ */
 const restingMs = 60_000;
 
 type Running = { readonly id: string; readonly pid: number };
@@ -74,14 +77,14 @@ export class ContainerMeter {
   readonly #now: () => number;
   #mounts: CgroupMounts | undefined;
   #stacked: StackedMajors = new Set();
-  /** By container id and process number. */
+  /** Keyed by container ID and PID. */
   #known = new Map<string, Known>();
 
   constructor(now: () => number) {
     this.#now = now;
   }
 
-  /** Undefined when the container has ended. */
+  /** Returns undefined if the container has exited. */
   read(container: Running): ContainerReading | undefined {
     try {
       const known = this.#knownOf(container);
@@ -92,7 +95,7 @@ export class ContainerMeter {
     }
   }
 
-  /** Only CPU, memory and network. Undefined when the container has ended. */
+  /** Reads only CPU, memory and network. Returns undefined if the container has exited. */
   readUsage(container: Running): UsageReading | undefined {
     try {
       const known = this.#knownOf(container);
@@ -122,7 +125,7 @@ export class ContainerMeter {
     }
     for (const [other, one] of this.#known) if (one.readAt < readAt - endedAfterMs) this.#known.delete(other);
     this.#mounts ??= parseCgroupMounts(readKernelFile('/proc/self/mountinfo'));
-    // Read again for each new container, because a driver that is loaded later gets a new number.
+    // Reread for each new container, because a driver loaded later gets a new major number.
     this.#stacked = parseStackedMajors(readOptional('/proc/devices'));
     const paths = parseCgroupPaths(readKernelFile(`/proc/${container.pid}/cgroup`));
     const folders = cgroupDirectories(this.#mounts, paths);
@@ -191,7 +194,7 @@ const nothing = {
 
 const keyOf = ({ id, pid }: Running): string => `${id} ${pid}`;
 
-/** CPU time since the start. Undefined: this host does not count it. */
+/** Returns total CPU time, or undefined if the host has no CPU accounting. */
 function cpuMsOf({ version, cpu }: CgroupDirectories, read: (path: string) => string): number | undefined {
   if (cpu === undefined) return undefined;
   const isNew = version === 2;
@@ -200,7 +203,7 @@ function cpuMsOf({ version, cpu }: CgroupDirectories, read: (path: string) => st
   return count === undefined ? undefined : count / (isNew ? 1e3 : 1e6);
 }
 
-/** Without the part of the page cache that nobody has used lately. Undefined: this host does not count it. */
+/** Returns memory usage without the inactive page cache, or undefined if the host has no memory accounting. */
 function memoryOf({ version, memory }: CgroupDirectories): number | undefined {
   if (memory === undefined) return undefined;
   const isNew = version === 2;
@@ -217,8 +220,7 @@ function limitOf(folders: CgroupDirectories | undefined): number | undefined {
 }
 
 /**
- * Since Linux 6.10, version 1 counts disk traffic only if somebody has set a disk limit. Otherwise even the whole host
- * shows none.
+ * Since Linux 6.10, cgroup v1 accounts for disk I/O only if a disk limit is set. Otherwise even the host total is zero.
  */
 function countsOfV1(mounts: CgroupMounts, stacked: StackedMajors): boolean {
   const mount = mounts.v1.get('blkio');
@@ -230,7 +232,7 @@ function countsOfV1(mounts: CgroupMounts, stacked: StackedMajors): boolean {
   return readBytes + writtenBytes > 0;
 }
 
-/** '' when the file does not exist, because the controller is switched off. */
+/** Returns '' if the file does not exist because the controller is disabled. */
 function readOptional(path: string): string {
   try {
     return readKernelFile(path);

@@ -1,6 +1,6 @@
 /**
- * Reads the digests of files. Many files go to two processes of their own: there a plain loop reads a small file in a
- * sixth of the time, and a slow disk holds up nothing else.
+ * Computes file digests. Large batches go to two child processes, where synchronous reads handle a small file in a
+ * sixth of the time and a slow disk blocks nothing else.
  */
 import { allEnded } from '../../base/all-ended.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -8,12 +8,12 @@ import { SkepError } from '../../base/core/errors.ts';
 import { inLines, runProgram } from '../../base/run-program.ts';
 import { fileDigest, forEachFile, pathIn } from './file-digest.ts';
 
-/** With fewer files the start of the process costs more than it saves. */
+/** With fewer files, spawning a process costs more than it saves. */
 export const manyFiles = 1_000;
 const filesInAWrite = 500;
 
 interface File {
-  /** Relative, with one character for each byte. */
+  /** A relative path, with one character per byte. */
   readonly path: string;
   readonly inode: string;
   readonly size: number;
@@ -21,7 +21,7 @@ interface File {
 
 interface Source {
   readonly directory: string;
-  /** `false`: it holds clones of the files. */
+  /** False if the directory holds clones of the files. */
   readonly hasSameInodes: boolean;
 }
 
@@ -30,7 +30,7 @@ interface Call {
   readonly signal: AbortSignal;
 }
 
-/** @param take `digest` is undefined when no regular file with this size and inode is there */
+/** @param take gets an undefined `digest` if there is no regular file with the expected size and inode */
 export async function digestFiles<T extends File>(
   from: Source,
   batches: AsyncGenerator<Iterable<T>>,
@@ -41,7 +41,7 @@ export async function digestFiles<T extends File>(
   const first: T[] = [];
   for (let next = await writes.next(); next.done !== true; next = await writes.next()) {
     if (first.push(...next.value) < manyFiles) continue;
-    // One reads on while the other waits for the disk.
+    // One process keeps working while the other waits for the disk.
     const halves = [first.splice(filesInAWrite), first];
     await allEnded(halves.map((half) => digestInProcess(from, half, writes, call, take)));
     return;
@@ -63,7 +63,7 @@ async function* regroup<T>(batches: AsyncGenerator<Iterable<T>>): AsyncGenerator
   yield files;
 }
 
-/** digest-main.ts says what goes through the pipes. They bound how many files wait for their answer. */
+/** See digest-main.ts for the protocol. Backpressure on the pipes limits the number of pending files. */
 async function digestInProcess<T extends File>(
   { directory, hasSameInodes }: Source,
   first: T[],

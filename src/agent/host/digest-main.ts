@@ -1,6 +1,6 @@
 /**
- * Reads `INODE SIZE PATH` of each file from standard input, ended by a zero byte. Writes a line with its digest, or an empty
- * one when no regular file with this size and inode is there. An empty inode fits every file.
+ * Reads NUL-terminated `INODE SIZE PATH` records from stdin. Writes a line with each file's digest, or an empty line if
+ * there is no regular file with that size and inode. An empty inode matches any file.
  */
 import { once } from 'node:events';
 import { closeSync, openSync, readSync } from 'node:fs';
@@ -23,7 +23,7 @@ export async function digestMain(directory: string): Promise<void> {
   }
 }
 
-/** The twin of `fileDigest` that waits for the disk. */
+/** The synchronous version of `fileDigest`. */
 function digestOf(path: Buffer, wanted: { inode: string | undefined; size: number }): number | undefined {
   let place: number;
   try {

@@ -1,6 +1,6 @@
 /**
- * The program that reads the digests of many files. It runs only where it is loaded with `await import()`: the build then
- * makes it a file of its own, which Node can start.
+ * The entry point of the digest child process. Load it only with `await import()`, so the build emits a separate file
+ * that Node can run.
  */
 export const digestProgram = import.meta.filename;
 

@@ -1,4 +1,4 @@
-/** Makes the proofs of one directory from its disk. core/copy-proof.ts says what they hold. */
+/** Builds copy proofs for a directory on disk. See core/copy-proof.ts for their contents. */
 import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -51,7 +51,7 @@ export const directoryProver =
         return proof;
       },
       async remember() {
-        // Without it the next copy only reads more.
+        // Only a cache: if the write fails, the next copy reads more.
         if (memory !== undefined) await writeDurably(file, memory.bytes).catch(() => undefined);
       },
     };

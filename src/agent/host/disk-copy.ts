@@ -1,4 +1,7 @@
-/** Copies a directory on its own host: passes while programs write to it, and a last one that takes only the changes. */
+/**
+ * Copies a directory within one host: live passes while programs write to it, then a final pass for the remaining
+ * changes.
+ */
 import type { Clock } from '../../base/clock.ts';
 import type { Copier, Listed, ListOptions } from '../volumes/copier.ts';
 import { type Changes, changesBetween, confirmDirectory } from '../volumes/core/changes.ts';
@@ -11,7 +14,7 @@ import { copyOnHost, rsyncCopier } from './rsync-copier.ts';
 
 const livePassesMax = 4;
 const shortPassMs = 500;
-/** The last pass copies so many entries in a moment. */
+/** The final pass can copy this many entries almost instantly. */
 const fewEntries = 1_000;
 
 export class DiskCopy implements LocalCopy {
@@ -22,9 +25,9 @@ export class DiskCopy implements LocalCopy {
   readonly #isSnapshot: boolean;
   #source: Listed | undefined;
   #target: Listed | undefined;
-  /** What the target has. Absent: it was written since its last listing. */
+  /** The target's contents. Undefined if it has been written to since its last listing. */
   #held: Listing | undefined = new Map();
-  /** Its files have every change before this time. */
+  /** The target's files include every change before this time. */
   #since = 0;
   #hasLinks = false;
 
@@ -86,7 +89,7 @@ export class DiskCopy implements LocalCopy {
       );
   }
 
-  /** Only what the target really holds counts as copied. */
+  /** Lists the target, so only what actually arrived is treated as copied. */
   async #checkTarget(signal: AbortSignal): Promise<Listing> {
     this.#target = await this.#copier.list(this.#to, { before: this.#target }, signal);
     const held = new Map<string, Directory>();

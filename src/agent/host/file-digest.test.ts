@@ -9,17 +9,17 @@ function digestOf(...parts: Uint8Array[]): number {
 
 const content = Uint8Array.from({ length: 600 }, (_, at) => at % 251);
 
-test('the checksum stays the same in each release, because cells compare it', () => {
+test('the checksum is stable across releases, because cells compare it', () => {
   // The first test case of GCM's specification.
   expect(digestOf()).toBe(0x58e2fccefa7e);
 });
 
-test('it does not matter where the content is cut', () => {
+test('the checksum does not depend on chunk boundaries', () => {
   for (const at of content.keys())
     expect(digestOf(content.subarray(0, at), content.subarray(at))).toBe(digestOf(content));
 });
 
-test('each flipped bit, each rotation and each number of zeros has a checksum of its own', () => {
+test('every bit flip, rotation and run of zeros has a distinct checksum', () => {
   const all = [...content].flatMap((byte, at) => [
     ...Array.from({ length: 8 }, (_, bit) => digestOf(content.with(at, byte ^ (1 << bit)))),
     digestOf(content.subarray(at), content.subarray(0, at)),

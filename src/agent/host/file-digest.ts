@@ -7,7 +7,7 @@ import { free } from '../../base/buffers.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import type { SamplePosition } from '../volumes/core/copy-content.ts';
 
-/** Linux's O_PATH. It opens neither a device nor a pipe that has taken the place of the file. */
+/** Linux's O_PATH, which avoids opening a device or FIFO that has replaced the file. */
 const onlyPath = 0o10_000_000;
 export const placeFlags = constants.O_RDONLY | onlyPath | constants.O_NOFOLLOW;
 export const chunkBytes = 2 ** 20;
@@ -15,8 +15,8 @@ const sampleBytes = 32 * 1024;
 const [openFile, readBytes] = [promisify(open), promisify(read)];
 
 /**
- * A checksum against accidents: GMAC with a key of zeros, which is several times as fast as SHA-256. Whoever could forge
- * it can write to the files anyway. Both cells of a copy must use the same.
+ * Detects accidental corruption using GMAC with a zero key, which is several times faster than SHA-256. Anyone who
+ * could forge it can write to the files anyway. Both cells in a copy must use the same algorithm.
  */
 export class Checksum {
   readonly #gmac = createCipheriv('aes-128-gcm', Buffer.alloc(16), Buffer.alloc(12));
@@ -25,18 +25,18 @@ export class Checksum {
     this.#gmac.setAAD(bytes);
   }
 
-  /** As much of it as a number holds. */
+  /** Returns the first 48 bits, which fit in a number. */
   digest(): number {
     this.#gmac.final();
     return this.#gmac.getAuthTag().readUIntBE(0, 6);
   }
 }
 
-/** @param path relative, with one character for each byte */
+/** @param path a relative path, with one character per byte */
 export const pathIn = (folder: string, path: string): Buffer =>
   Buffer.concat([Buffer.from(`${folder}/`), Buffer.from(path, 'latin1')]);
 
-/** Undefined: no regular file with this size and inode is there. */
+/** Returns undefined if there is no regular file with this size and inode. */
 export async function fileDigest(
   path: Buffer,
   wanted: { readonly size: number; readonly inode?: string | undefined },
@@ -46,7 +46,10 @@ export async function fileDigest(
   return await withFile(path, wanted, (file) => readAll(file, wanted.size, signal));
 }
 
-/** Which part of the bytes around the spot is left after compression. Undefined: they are gone. */
+/**
+ * Returns the compressed size of a sample around the spot, as a fraction of its original size. Undefined if the data is
+ * gone.
+ */
 export function compressedShare(
   folder: string,
   { path, inode, at }: SamplePosition,
@@ -64,14 +67,14 @@ interface Wanted {
   readonly inode?: string | undefined;
 }
 
-/** @param place was opened with `placeFlags` */
+/** @param place a descriptor opened with `placeFlags` */
 export function isWanted(place: number, { size, inode }: Wanted): boolean {
   const facts = fstatSync(place, { bigint: true });
   const hasSize = size === undefined || Number(facts.size) === size;
   return facts.isFile() && hasSize && (inode === undefined || inode === `${facts.ino}`);
 }
 
-/** Throws the error of an open, unless it says that the path leads to no file. */
+/** Rethrows an open error unless it means that the file is missing. */
 export function unlessMissing(error: unknown): undefined {
   if (['ENOENT', 'ENOTDIR', 'ELOOP'].includes(errnoOf(error) ?? '')) return undefined;
   throw error;
@@ -108,10 +111,10 @@ async function readAll(file: number, size: number, signal: AbortSignal): Promise
   }
 }
 
-/** Node has four threads for all work on files. */
+/** Node has only four threads for all file I/O. */
 const readers = 2;
 
-/** Settles only when no work runs any more. */
+/** Settles only after all running work has finished. */
 export async function forEachFile<T>(all: Iterable<T>, work: (one: T) => Promise<void>): Promise<void> {
   const rest = all[Symbol.iterator]();
   const reader = async (): Promise<void> => {

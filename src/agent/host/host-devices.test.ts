@@ -1,4 +1,4 @@
-/** What a cell finds in the files of drivers. Links to /dev/zero stand for the devices. */
+/** Tests device discovery from driver files. Symlinks to /dev/zero stand in for devices. */
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -29,11 +29,11 @@ const card = (slot: number): string => `proc/driver/nvidia/gpus/0000:0${slot}:00
 const says = (uuid: string, excluded = 'No'): string =>
   `Model: \t\t Tesla T4\nGPU UUID: \t ${uuid}\nDevice Minor: \t 0\nGPU Excluded:\t ${excluded}\n`;
 
-test('most hosts have nothing to tell', async () => {
+test('reports nothing on a host without devices', async () => {
   expect(countedDevices(await hostDevices(() => [], hostWith({}))())).toEqual({});
 });
 
-test('cards of NVIDIA count once the driver knows them, and then no others do', async () => {
+test('reports NVIDIA cards once the driver has set them up, and ignores other GPUs beside them', async () => {
   const root = hostWith({
     ...amd,
     [card(1)]: says('GPU-1a'),
@@ -48,14 +48,14 @@ test('cards of NVIDIA count once the driver knows them, and then no others do', 
   expect(await look()).toMatchObject({ found: [{ id: 'GPU-1a' }, { id: 'GPU-2b' }], problems: [] });
 });
 
-test('a GPU of AMD is its render node and /dev/kfd', async () => {
+test('an AMD GPU consists of its render node and /dev/kfd', async () => {
   const { found } = await hostDevices(() => [], hostWith(amd))();
   expect(found).toMatchObject([
     { name: 'gpu', files: [{ path: '/dev/dri/renderD129' }, { path: '/dev/kfd' }] },
   ]);
 });
 
-test('a named device counts only while it is a device', async () => {
+test('a named device is available only if its path is a device file', async () => {
   const named = ['a', 'b', 'c'].map((name) => ({ name, path: `/dev/${name}`, shares: 3 }));
   expect(
     countedDevices(await hostDevices(() => named, hostWith({ 'dev/a': device, 'dev/b': '' }))()).devices,

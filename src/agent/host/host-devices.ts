@@ -1,4 +1,4 @@
-/** Finds the GPUs of this host, and looks whether the devices of its settings are there. */
+/** Finds this host's GPUs and checks that its configured devices exist. */
 import { existsSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -16,12 +16,12 @@ interface NamedDevice {
 const amdVendor = '0x1002';
 
 /**
- * It opens no device, because the service of the agent may not.
- * @param root where /proc, /sys and /dev are
+ * Never opens a device, because the agent's service is not allowed to.
+ * @param root the directory that contains /proc, /sys and /dev
  */
 export function hostDevices(named: () => readonly NamedDevice[], root = '/'): () => Promise<HostDevices> {
   const nvidia = join(root, 'proc/driver/nvidia/gpus');
-  // Each card is read once, because that wakes it.
+  // Each card is read only once, because reading wakes it up.
   const known = new Map<string, readonly Device[]>();
   const nvidiaAt = async (card: string): Promise<readonly Device[]> => {
     const found =
@@ -31,7 +31,7 @@ export function hostDevices(named: () => readonly NamedDevice[], root = '/'): ()
   };
   return async () => {
     const cards = await readdir(nvidia).catch(() => []);
-    // Beside a card of NVIDIA, the GPU of AMD is usually the small one in the CPU.
+    // On a host with an NVIDIA card, an AMD GPU is usually just the integrated one.
     const gpus = cards.length === 0 ? [() => amdGpus(root)] : cards.map((card) => () => nvidiaAt(card));
     const parts = await Promise.all([
       ...gpus.map((find) => orProblem(gpu, find)),

@@ -8,11 +8,11 @@ import { hostFacts } from './host-facts.ts';
 
 const signal = new AbortController().signal;
 
-/** As `df` has it, which rounds up to whole MiB. */
+/** The size according to `df`, which rounds up to whole MiB. */
 const dfMb = (path: string): number =>
   Number(execFileSync('df', ['-m', '--output=size', path], { encoding: 'utf8' }).split('\n')[1]);
 
-test('reads this host', async () => {
+test("reports this host's memory, disk size, OS and architecture", async () => {
   const facts = await hostFacts({ clock: systemClock }).facts({ signal, containersPath: '/' });
   expect(facts.memoryMb).toBe(Math.floor(totalmem() / 1_048_576));
   expect([facts.diskMb, facts.diskMb + 1]).toContain(dfMb('/'));
@@ -20,7 +20,7 @@ test('reads this host', async () => {
   expect(facts.arch).toBe(process.arch);
 });
 
-test('a folder that does not exist lies where the nearest one above it does', async () => {
+test('measures the nearest existing parent of a missing directory', async () => {
   const { diskMb } = await hostFacts({ clock: systemClock }).facts({
     signal,
     containersPath: '/dev/shm/none/at/all',
@@ -28,7 +28,7 @@ test('a folder that does not exist lies where the nearest one above it does', as
   expect([diskMb, diskMb + 1]).toContain(dfMb('/dev/shm'));
 });
 
-test('what is no folder is not guessed', async () => {
+test('fails if the path goes through a regular file', async () => {
   const folder = mkdtempSync('/tmp/skep-facts-');
   try {
     writeFileSync(join(folder, 'file'), '');
@@ -42,7 +42,7 @@ test('what is no folder is not guessed', async () => {
   }
 });
 
-test('stops waiting when told', async () => {
+test('rejects when the signal aborts', async () => {
   const reason = new Error('the agent stops');
   const facts = hostFacts({ clock: systemClock }).facts({ signal: AbortSignal.abort(reason) });
   await expect(facts).rejects.toBe(reason);

@@ -1,4 +1,4 @@
-/** Reads the size of the memory and the disk of this host, without starting other programs. */
+/** Reads this host's memory and disk size without spawning processes. */
 import { statfs } from 'node:fs/promises';
 import { arch, platform } from 'node:os';
 import { dirname } from 'node:path';
@@ -8,10 +8,10 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Host, HostFacts } from '../host.ts';
 
 const bytesPerMb = 1_048_576;
-/** A network file system or a broken disk may never answer. */
+/** A network file system or failing disk may hang forever. */
 const readDeadlineMs = 10_000;
 
-/** The default directory of Docker. */
+/** Docker's default data directory. */
 export const usualContainersPath = '/var/lib/docker';
 
 export function hostFacts({ clock }: { readonly clock: Clock }): Host {
@@ -37,7 +37,7 @@ async function read(containersPath: string): Promise<HostFacts> {
   };
 }
 
-/** Throws `Unavailable` when the kernel does not say. */
+/** Throws `Unavailable` if the kernel does not report the size. */
 async function memoryBytes(): Promise<number> {
   const { total } = await mem();
   if (total > 0) return total;
@@ -47,8 +47,8 @@ async function memoryBytes(): Promise<number> {
 }
 
 /**
- * The size of the file system with this path. If the path does not exist, its parent directory counts. Throws
- * `Unavailable` when the size cannot be read.
+ * Returns the size of the file system that contains `path`, or its nearest existing parent. Throws `Unavailable` if it
+ * cannot be read.
  */
 async function fileSystemBytes(path: string): Promise<number> {
   try {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { hostPaths } from './host-paths.ts';
 
-test('links are resolved, but a link that a container could plant allows nothing', async () => {
+test('resolves symlinks, but grants no access through one that a container could plant', async () => {
   const root = realpathSync(mkdtempSync(join(tmpdir(), 'skep-paths-')));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const at = (path: string) => join(root, path);

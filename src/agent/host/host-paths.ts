@@ -29,7 +29,7 @@ export function hostPaths(settingsNow: () => Settings): HostPaths {
       const sockets = [...engineSockets, ...(socket === undefined ? [] : [socket])];
       const writable = settings.allowFolders.map((path) => tidy(path));
       const readOnly = [...timeFiles, ...settings.allowReadOnlyFolders.map((path) => tidy(path))];
-      // A container could replace a path below a writable directory by a link, and so allow whatever it likes.
+      // A container could replace a path under a writable directory with a symlink, and so allow any path.
       const roots = await withoutLinks(writable.filter((path) => !isBelow(path, writable)));
       const safe = (paths: readonly string[]) => withoutLinks(paths.filter((path) => !isBelow(path, roots)));
       return {
@@ -81,7 +81,7 @@ async function resolve(path: string): Promise<ResolvedPath> {
   }
 }
 
-/** With Docker's mode, whatever the umask of the agent is. A link that leads nowhere is not followed. */
+/** Creates a directory with Docker's mode, regardless of the agent's umask. Does not follow a dangling symlink. */
 async function makeFolder(path: string, owner?: Owner): Promise<void> {
   if ((await resolve(dirname(path))).inode === undefined) await makeFolder(dirname(path), owner);
   await mkdir(path).catch((error: unknown) => {

@@ -1,6 +1,6 @@
 /**
- * Finds the facts for the doctor: from /proc and /sys, with a few small writes, and from the engine and systemd. It
- * changes nothing. Each question has a deadline, and if one fails, the others still work.
+ * Collects facts for `skep doctor` from /proc, /sys, the engine, systemd and a few small test writes. It changes
+ * nothing. Each probe has a deadline and fails independently.
  */
 
 import { constants, existsSync } from 'node:fs';
@@ -32,7 +32,7 @@ export interface HostProbeOptions {
   readonly dataDir: string;
   /** The socket of the engine, or its address. */
   readonly engine: { readonly socketPath: string } | { readonly host: string; readonly port: number };
-  /** The process whose limit of open files counts. Undefined: this process. */
+  /** The process whose open file limit is checked. Defaults to this process. */
   readonly agentPid: number | undefined;
   readonly runsContainers?: boolean | undefined;
   readonly isOrdinaryUser?: boolean | undefined;
@@ -165,7 +165,7 @@ async function askDisk(path: string): Promise<{ freeMb: number; totalMb: number 
   };
 }
 
-/** Writes as etcd does: a few KiB, then it waits until they are on disk. */
+/** Times writes like etcd's: a few KiB, followed by a sync. */
 async function timeWrites(dataDir: string): Promise<number[]> {
   const folder = await mkdtemp(join(dataDir, '.doctor-'));
   try {
@@ -214,7 +214,7 @@ async function askKernel() {
   };
 }
 
-/** Version 2 lists them in one file. Version 1 has a table whose last column is 1 for those that are on. */
+/** cgroup v2 lists its controllers in one file. v1 has a table whose last column is 1 for enabled controllers. */
 async function controllersOf(): Promise<string[]> {
   const unified = await readFile('/sys/fs/cgroup/cgroup.controllers', 'utf8').catch(() => '');
   const table = await readFile('/proc/cgroups', 'utf8').catch(() => '');
@@ -238,7 +238,7 @@ async function askUnit() {
   };
 }
 
-/** Asks systemd, or chrony if systemd cannot answer. */
+/** Checks clock synchronisation with systemd, falling back to chrony. */
 async function askClock(): Promise<boolean> {
   const told = await output('timedatectl', ['show', '-p', 'NTPSynchronized', '--value']);
   if (told !== undefined) return told.trim() === 'yes';
@@ -247,7 +247,7 @@ async function askClock(): Promise<boolean> {
   return !/Not synchronised/.test(chrony);
 }
 
-/** Undefined when the program is missing or fails. Without systemd that is normal. */
+/** Returns undefined if the program is missing or fails, which is normal without systemd. */
 function output(command: string, args: readonly string[]): Promise<string | undefined> {
   return runShortProgram(command, args, { deadlineMs: deadlineMs - 500 }).then(
     ({ stdout }) => stdout,

@@ -1,4 +1,4 @@
-/** Reboots this host through systemd, and finds out whether its packages ask for that. */
+/** Reboots this host through systemd, and detects whether package updates require a reboot. */
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { release } from 'node:os';
@@ -13,7 +13,7 @@ import type { Rebooter } from '../reboots.ts';
 const unit = 'skep-reboot';
 const systemdDeadlineMs = 10_000;
 
-/** Undefined when the kernel names no boot. */
+/** Returns undefined if the kernel reports no boot ID. */
 export function hostRebooter(): Rebooter | undefined {
   const hostBoot = hostBootHere();
   if (hostBoot === undefined) return undefined;
@@ -29,7 +29,9 @@ export function hostRebooter(): Rebooter | undefined {
 const run = (program: string, ...args: string[]) =>
   runShortProgram(program, args, { deadlineMs: systemdDeadlineMs });
 
-/** The unit of the agent lacks the right to reboot. The pause lets the answer reach the operator. */
+/**
+ * Uses a separate unit, because the agent's is not allowed to reboot. The delay lets the response reach the operator.
+ */
 async function reboot(): Promise<void> {
   try {
     await run(
@@ -51,8 +53,8 @@ async function reboot(): Promise<void> {
 }
 
 /**
- * Ubuntu, and Debian with unattended-upgrades, leave a file in /run. On other hosts only a new kernel tells.
- * @param running the release of the kernel that runs
+ * Ubuntu, and Debian with unattended-upgrades, leave a flag file in /run. Elsewhere, a newer kernel is the only sign.
+ * @param running the running kernel's release
  */
 export async function rebootNeededFor(root: string, running: string): Promise<string | undefined> {
   const flag = join(root, 'run/reboot-required');
@@ -62,7 +64,7 @@ export async function rebootNeededFor(root: string, running: string): Promise<st
   }
   const files = await readdir(join(root, 'boot')).catch(() => []);
   const kernels = files.flatMap((name) => /^vmlinuz-(\d.*)$/.exec(name)?.[1] ?? []);
-  // A kernel of another kind, such as the rescue kernel or that of a container's host, is no successor.
+  // A kernel of another flavour, such as the rescue kernel or that of a container's host, is not an upgrade.
   const flavour = (kernel: string): string => kernel.replaceAll(/[^a-z]/gi, '');
   const [newest] = kernels
     .filter((kernel) => flavour(kernel) === flavour(running))

@@ -1,8 +1,7 @@
 /**
- * The command for a shell on this host: the login shell of the agent's user, with a fresh environment.
- *
- * With systemd it runs as its own unit. A child of the agent would have the agent's restrictions, such as a read-only
- * /usr, and nobody could repair a host with that. The unit ends together with the agent.
+ * Builds the host shell command: the agent user's login shell, with a clean environment. Under systemd it runs in its
+ * own unit, which stops with the agent. A child process would inherit the agent's restrictions, such as a read-only
+ * /usr, making it useless for repairs.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
@@ -23,7 +22,7 @@ export interface HostCommandFacts {
   readonly home: string;
   readonly shell: string;
   readonly language: string;
-  /** The unit of the agent. Undefined: it has none. */
+  /** The agent's systemd unit, if any. */
   readonly agentUnit: string | undefined;
   readonly isUnderSystemd: boolean;
 }
@@ -43,7 +42,7 @@ export function hostCommand(session: string, facts: HostCommandFacts = factsOfHo
     [consoleVariable]: session,
   };
   if (!facts.isUnderSystemd) {
-    // The agent hides the files that it writes. A user's files get the usual rights.
+    // Reset the agent's restrictive umask, so the user's files get normal permissions.
     return { file: '/bin/sh', args: ['-c', 'umask 022; exec "$0" -l', shell], env, folder: home };
   }
   const unit = `skep-shell-${session.slice(session.lastIndexOf('.') + 1)}.service`;
@@ -79,7 +78,7 @@ function factsOfHost(): HostCommandFacts {
   };
 }
 
-/** Reads cgroups(7), such as `0::/system.slice/skep.service`. */
+/** Extracts the unit from a cgroups(7) line such as `0::/system.slice/skep.service`. */
 function unitOf(cgroups: string): string | undefined {
   return /\/([^/\n]+\.service)(?:\/|$)/m.exec(cgroups)?.[1];
 }

@@ -1,6 +1,6 @@
 /**
- * Watches what the agent needs from its host: disks, open files, memory and its log. core/host-problems.ts decides what
- * is missing. A cell reports it in its presence, a server in its status.
+ * Monitors the host resources that the agent needs: disks, open files, memory and its log. core/host-problems.ts
+ * identifies problems, which a cell reports in its presence and a server in its status.
  */
 import { closeSync, openSync, readdirSync } from 'node:fs';
 import { access, constants, open, readlink, rm, stat, statfs } from 'node:fs/promises';
@@ -22,9 +22,9 @@ import { usualContainersPath } from './host-facts.ts';
 
 export interface HostWatchOptions {
   readonly dataDir: string;
-  /** Undefined: the volumes are in the data directory. */
+  /** If undefined, volumes are stored in the data directory. */
   readonly volumeDir: string | undefined;
-  /** Why the log cannot be written now. Undefined: it can. */
+  /** Returns why the log is not writable, or undefined if it is. */
   logProblem(): string | undefined;
   addressProblems(): Promise<readonly HostProblem[]>;
   readonly clock: Clock;
@@ -34,18 +34,18 @@ export interface HostWatchOptions {
 export interface HostWatch extends HostProblemSource {
   /**
    * Watches until the signal aborts. Never throws.
-   * @param others what other parts of the agent have found
+   * @param others problems found by other parts of the agent
    */
   run(signal: AbortSignal, others?: () => readonly HostProblem[]): Promise<void>;
 }
 
 const lookEveryMs = 6_000;
-/** While something is missing, it looks more often. */
+/** Check more often while there is a problem. */
 const unhealthyLookMs = 2_000;
-/** If a look takes longer, a disk is blocking it. */
+/** A check that takes longer than this is blocked on a disk. */
 const lookDeadlineMs = 5_000;
 const bytesPerMb = 1_048_576;
-/** These files stay open in reserve. When no others are left, the agent closes them and can still answer questions. */
+/** File descriptors held in reserve. When the agent runs out, it releases them so it can still serve requests. */
 const reserved = 16;
 
 export function watchHost(options: HostWatchOptions): HostWatch {
@@ -85,7 +85,7 @@ class Watch implements HostWatch {
     while (!signal.aborted) {
       const since = clock.monotonic();
       const looking = this.#look().finally(() => patience.end());
-      // Only one look at a time. On a blocked disk each look would keep one more thread busy.
+      // Run one check at a time. On a hung disk, each check would tie up another thread.
       while (await patience.take(lookDeadlineMs)) this.#heed([slowDisk(dataDir, clock.monotonic() - since)]);
       if (signal.aborted) break;
       const look = await looking;
@@ -112,7 +112,7 @@ class Watch implements HostWatch {
     try {
       while (this.#reserve.length < reserved) this.#reserve.push(openSync('/dev/null', 'r'));
     } catch {
-      // The next look notices that no files can be opened.
+      // The next check detects that no files can be opened.
     }
   }
 
@@ -145,7 +145,7 @@ class Watch implements HostWatch {
     return disks;
   }
 
-  /** The number of open files, as if all of the reserve were in use. Undefined when not even this can be read. */
+  /** Counts open files as if the full reserve were held. Returns undefined if even that fails. */
   #countOpenFiles(): number | undefined {
     const count = this.#tryToCount();
     if (count !== undefined) return count;
@@ -165,10 +165,10 @@ class Watch implements HostWatch {
 }
 
 const wordOf = (error: unknown): string => errnoOf(error) ?? String(error);
-/** These errors say nothing about the disk. */
+/** These errors do not indicate a disk problem. */
 const ofTheAgent: readonly string[] = ['EMFILE', 'ENFILE', 'ENOMEM'];
 
-/** Makes a small write as etcd does, and removes it. '' when it worked. */
+/** Writes, syncs and removes a small file, mimicking etcd's writes. Returns '' on success. */
 async function writeOnce(path: string): Promise<string> {
   try {
     const file = await open(path, 'w', 0o600);
@@ -189,7 +189,7 @@ async function writeOnce(path: string): Promise<string> {
 /** Checks a disk without writing to it. */
 async function inspectDisk(path: string): Promise<DiskLook> {
   const refusal = await access(path, constants.W_OK).then(() => '', wordOf);
-  // An agent without root may not write there. That says nothing about the disk.
+  // A non-root agent may lack write permission, which is not a disk problem.
   return { path, space: await spaceOf(path), error: refusal === 'EACCES' ? '' : refusal, writeMs: 0 };
 }
 
@@ -203,7 +203,7 @@ async function deviceOf(path: string): Promise<number | undefined> {
 async function spaceOf(path: string): Promise<DiskLook['space']> {
   try {
     const { bavail, bfree, blocks, bsize, files, ffree } = await statfs(path);
-    // As `df` counts: space that only root can use is neither free nor used.
+    // As in `df`, space reserved for root is neither free nor used.
     const usedPercent = (100 * (blocks - bfree)) / (blocks - bfree + bavail);
     return { usedPercent, freeMb: Math.floor((bavail * bsize) / bytesPerMb), files, freeFiles: ffree };
   } catch {

@@ -1,4 +1,4 @@
-/** Real shells. A `sleep` stands for the agent, and the program only notes its duty. */
+/** Uses real shells. A `sleep` stands in for the agent, and the program only records its duty. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -44,7 +44,7 @@ function host() {
   return { startAgent, warn, done: () => (existsSync(file) ? readFileSync(file, 'utf8') : '') };
 }
 
-test('the duty of a dead agent is done once, and one that it took back is not', async () => {
+test("runs a dead agent's duty once, and skips a disarmed duty", async () => {
   const { startAgent, done } = host();
   const agent = startAgent();
   (await agent.arm(after('taken back')))();
@@ -55,13 +55,13 @@ test('the duty of a dead agent is done once, and one that it took back is not', 
   expect(JSON.parse(done())).toEqual(after('unlock'));
 });
 
-test('a pause ends at its limit although the agent only hangs', async () => {
+test('ends a pause at its time limit even if the agent is hung rather than dead', async () => {
   const { startAgent, done } = host();
   await startAgent().arm({ kind: 'unpause', containerIds: ['c1'], limitMs: 0 });
   await expect.poll(done).toContain('unpause');
 });
 
-test('the next agent tries what is left before its own backup begins, and logs a failure', async () => {
+test('the next agent retries leftover duties before its own backup, and logs a failure', async () => {
   const { startAgent, warn } = host();
   const agent = startAgent('false');
   await agent.arm(after('unlock'));
@@ -70,7 +70,7 @@ test('the next agent tries what is left before its own backup begins, and logs a
   expect(warn.mock.calls).toEqual([['volume.duty_failed', { reason: 'status 3' }]]);
 });
 
-test('a failure is a problem for every later agent, until the container is replaced or backed up again', async () => {
+test('later agents report a failed duty until the container is replaced or backed up again', async () => {
   const { startAgent } = host();
   const first = startAgent('false');
   await first.arm(after('unlock'));

@@ -1,4 +1,7 @@
-/** A shell for each duty watches the agent. It starts Node only when the duty is due, so a pause costs little. */
+/**
+ * Runs one shell per duty to watch the agent. The shell starts Node only when the duty is due, which keeps pauses
+ * cheap.
+ */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -9,7 +12,7 @@ import { outputOfFailure, runShortProgram } from '../../base/short-program.ts';
 import type { SecretDirectory } from '../secrets/directory.ts';
 import type { Duty, Watchdog } from '../volumes/watchdog.ts';
 
-/** The lock keeps it apart from the next agent, which does the duties that it finds. */
+/** The lock prevents a race with the next agent, which runs any duties it finds. */
 const script = `note=$1 agent=$2 seconds=$3; shift 3
 while [ -e "$note" ] && [ -e "/proc/$agent/exe" ] && [ "$seconds" != 0 ]; do sleep 1; seconds=$((seconds - 1)); done
 { command exec <"$note"; } 2>/dev/null || exit 0
@@ -24,7 +27,7 @@ const dutyDeadlineMs = 3 * 3_600_000;
 interface Options {
   /** In memory: a command may hold a password, the disk may be full, and a reboot ends every pause. */
   readonly notes: SecretDirectory;
-  /** The words of the program that reads a duty from its standard input, and does it. */
+  /** The command line of the program that reads a duty from stdin and runs it. */
   readonly program: () => Promise<readonly string[]>;
   readonly agentPid: number;
   readonly hasSystemd: boolean;
@@ -33,7 +36,7 @@ interface Options {
 
 export function hostWatchdog(options: Options): Watchdog {
   const { notes, program, agentPid, log } = options;
-  /** @param seconds -1: only the end of the agent counts */
+  /** @param seconds the time limit, or -1 to wait only for the agent to exit */
   const shellWords = async (id: string, seconds: number): Promise<string[]> => [
     '-c',
     script,
@@ -44,10 +47,10 @@ export function hostWatchdog(options: Options): Watchdog {
     ...(await program()),
   ];
 
-  /** Their notes stay, so each later agent tries again and reports them too. */
+  /** Failed duties keep their notes, so every later agent retries and reports them. */
   const failed = new Map<string, Duty>();
 
-  /** Its watchdog may have failed, or died with the agent. */
+  /** Runs a leftover duty, whose watchdog may have failed or died with the agent. */
   async function finish(id: string, duty: Duty | undefined): Promise<void> {
     try {
       await runShortProgram('sh', await shellWords(id, 0), { deadlineMs: dutyDeadlineMs });
@@ -77,7 +80,7 @@ export function hostWatchdog(options: Options): Watchdog {
       notes.write(id, noteName, Buffer.from(JSON.stringify(duty)));
       const disarm = (): void => notes.remove(id);
       try {
-        // An agent that lives gets there first.
+        // The extra second lets a live agent unpause first.
         const seconds = duty.kind === 'unpause' ? Math.ceil(duty.limitMs / 1_000) + 1 : -1;
         await startApart(id, await shellWords(id, seconds), options);
       } catch (error) {
@@ -89,7 +92,7 @@ export function hostWatchdog(options: Options): Watchdog {
   };
 }
 
-/** Undefined: the note is gone or cut, because an agent died while it wrote or removed it. */
+/** Returns undefined if the note is missing or truncated because an agent died while writing or removing it. */
 function dutyIn(note: Uint8Array | undefined): Duty | undefined {
   try {
     return JSON.parse(new TextDecoder().decode(note)) as Duty;

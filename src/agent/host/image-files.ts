@@ -1,4 +1,6 @@
-/** The files behind the `VOLUME`s of images on this host. The notes are `image-volumes.json` in the agent's directory. */
+/**
+ * Manages the files of image `VOLUME`s on this host. They are tracked in `image-volumes.json` in the data directory.
+ */
 import { constants, existsSync, readFileSync } from 'node:fs';
 import { mkdir, open, readdir, realpath, rm, rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -26,7 +28,7 @@ export function imageFiles(dataDir: string, clock: Clock, log: Log): ImageFiles 
       try {
         return existsSync(notes) ? notesSchema.parse(JSON.parse(readFileSync(notes, 'utf8'))).volumes : [];
       } catch (error) {
-        // The cell deletes only what it has a note on, so this loses no data.
+        // The cell deletes only volumes that it tracks, so this loses no data.
         log.warn('image_data.notes_unread', { file: notes, reason: messageOf(error) });
         return [];
       }
@@ -47,7 +49,7 @@ export function imageFiles(dataDir: string, clock: Clock, log: Log): ImageFiles 
     },
     async mark(root, below, mark) {
       const text = `${JSON.stringify({ ...(await readMarks(root)), [below]: mark })}\n`;
-      // A container may have put a link under either name. A new file and a rename follow none.
+      // A container may have put a symlink at either name. Neither an exclusive create nor a rename follows it.
       const draft = join(root, `${marksName}.new`);
       await rm(draft, { force: true });
       await writeDurably(draft, text, { isNew: true, mode: 0o644 });
@@ -57,7 +59,7 @@ export function imageFiles(dataDir: string, clock: Clock, log: Log): ImageFiles 
   };
 }
 
-/** Containers can write to the file, so it may be anything. */
+/** Containers can write to this file, so it is untrusted. */
 async function readMarks(root: string): Promise<z.infer<typeof marksSchema>> {
   const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
   const file = await open(join(root, marksName), flags).catch((error: unknown) => {
@@ -82,7 +84,7 @@ interface Call {
   readonly signal: AbortSignal;
 }
 
-/** The copy gets its name only when it is whole, so no program ever starts on half of it. */
+/** Renames the copy into place only when it is complete, so no program starts on partial data. */
 async function copyIn(source: string, root: string, below: string, call: Call): Promise<string | undefined> {
   const target = join(await createParent(root, below), basename(below));
   if ((await readdir(source)).length === 0 && existsSync(target)) return undefined;
@@ -98,7 +100,7 @@ async function copyIn(source: string, root: string, below: string, call: Call): 
     await removeDraft().catch(() => undefined);
     throw error;
   }
-  // The container never saw what lay below its VOLUME. To mix the two would break a database.
+  // Set aside the files that the VOLUME hid from the container. Mixing the two could corrupt a database.
   const aside = await rmdir(target).then(
     () => undefined,
     (error: unknown) => (errnoOf(error) === 'ENOENT' ? undefined : `${target}.hidden-${call.clock.now()}`),
@@ -108,7 +110,7 @@ async function copyIn(source: string, root: string, below: string, call: Call): 
   return aside;
 }
 
-/** Makes the directories on the way, and follows no link out of the volume. */
+/** Creates the parent directories, rejecting symlinks that lead out of the volume. */
 async function createParent(root: string, below: string): Promise<string> {
   let parent = root;
   for (const part of dirname(below).split('/')) {

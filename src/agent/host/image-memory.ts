@@ -1,4 +1,4 @@
-/** The list of images that Skep pulled to this host: `images.json` in the directory of the agent. */
+/** Tracks the images that Skep pulled to this host, in `images.json` in the data directory. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -33,7 +33,7 @@ export function imageMemory(dataDir: string, log: Log): ImageMemory {
       }
     },
     write(images) {
-      // The cell must keep sending heartbeats while a busy disk takes its time.
+      // Write in the background, so a busy disk does not delay heartbeats.
       writeDurably(path, `${JSON.stringify({ v: 1, images })}\n`).catch((error: unknown) =>
         log.warn('image.not_remembered', { reason: messageOf(error) }),
       );

@@ -1,6 +1,6 @@
 /**
- * Layers that are on their way to this host: one file for each, named by its hash. The pieces stay compressed. Each has a
- * slot, which begins with its length. The rest of a slot is a hole, and takes neither disk nor memory.
+ * Spools incoming layers to disk, one file per layer, named by its hash. Each piece stays compressed in a fixed-size
+ * slot that starts with its length. The rest of the slot is a hole, which uses no disk or memory.
  */
 import { constants, mkdir, open, readdir, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -13,11 +13,11 @@ import { StartError } from '../core/start-error.ts';
 import type { LayerSpool, SpooledLayer } from '../images/ports.ts';
 
 const mebibyte = 1_048_576;
-/** The store of a server is on the same disk, and grows by 64 MiB at a time. */
+/** A server's store shares this disk, and grows by 64 MiB at a time. */
 const reserveBytes = 128 * mebibyte;
 
 const lengthBytes = 4;
-/** Whole blocks of the disk. */
+/** Rounded up to whole disk blocks. */
 const slotBytes = Math.ceil((lengthBytes + packedMaxBytes) / 4_096) * 4_096;
 
 const diskFull = (said: string) => new StartError('InsufficientResources', said, { code: 'disk-full', said });
@@ -48,10 +48,10 @@ export function layerSpool(folder: string, clock: Pick<Clock, 'now'>): LayerSpoo
   };
 }
 
-/** The file stays open, so it does no harm when another transfer deletes it. */
+/** The file stays open, so another transfer can safely delete it. */
 async function openLayer(path: string, { digest, bytes }: Layer): Promise<SpooledLayer> {
   const file = await open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
-  /** Spares a read for each piece that this transfer has written. */
+  /** Saves a read for each piece that this transfer wrote. */
   const lengths = new Map<number, number>();
   const readAt = async (at: number, length: number): Promise<Buffer> => {
     const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, at);

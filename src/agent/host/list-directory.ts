@@ -1,4 +1,4 @@
-/** Lists a directory with GNU find. core/listing.ts says what a listing holds. */
+/** Lists a directory with GNU find. See core/listing.ts for the format. */
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -28,17 +28,17 @@ export async function listDirectory(
   return { listing: listing as Listing, mapped, begunAt };
 }
 
-/** Files with an older ctime are as the last listing has them, also if somebody has set the clock back since. */
+/** Returns the ctime before which files are unchanged since the last listing, even if the clock has been set back. */
 function quietBefore(last: Listed['begunAt'], now: Listed['begunAt']): number {
   const byTodaysClock = now.now - (now.monotonic - last.monotonic);
   return Math.floor(Math.min(last.now, byTodaysClock)) - coarseTickMs - tickMs;
 }
 
-/** Whether find has complained only of entries that went away while it walked. A long complaint has lost its beginning. */
+/** Whether find's only errors were entries that vanished during the walk. Long output is truncated at the start. */
 const onlyVanished = (stderr: string): boolean =>
   /^(.*: (No such file or directory|Not a directory)\n)+$/.test(stderr.replace(/^(?!find: ).*\n/, ''));
 
-/** The processes of a container are those that share its mounts. */
+/** Finds a container's processes by their mount namespace. */
 async function mappedBy(pids: readonly number[]): Promise<Set<string>> {
   const mapped = new Set<string>();
   const mountsOf = (pid: number | string) => readlink(`/proc/${pid}/ns/mnt`).catch(() => '');

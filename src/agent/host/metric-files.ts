@@ -1,4 +1,4 @@
-/** The history of metrics on this host: `metrics` in the agent's directory. */
+/** Stores this host's metrics history under `metrics` in the data directory. */
 import { appendFile, mkdir, readdir, readFile, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { errnoOf } from '../../base/core/errno.ts';

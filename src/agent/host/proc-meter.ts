@@ -14,7 +14,7 @@ import type { Meter, Witness } from '../host.ts';
 import { ContainerMeter, hasGone, readKernelFile } from './container-meter.ts';
 import { usualContainersPath } from './host-facts.ts';
 
-// Looks at the main process of a container in /proc.
+// Inspects a container's main process through /proc.
 
 export function procWitness(): Witness {
   return {
@@ -28,10 +28,7 @@ export function procWitness(): Witness {
   };
 }
 
-/**
- * The engine may run on another host, where process numbers differ. The control group shows whether this process
- * belongs to the container.
- */
+/** The engine may run on another host with unrelated PIDs, so check that the process is in the container's cgroup. */
 function look(folder: string, containerId: string): ProcessLookup {
   if (!readKernelFile(`${folder}/cgroup`).includes(containerId)) return undefined;
   return {
@@ -51,9 +48,9 @@ function tableOrNone(path: string): string {
   }
 }
 
-/** After so many containers, other work gets its turn. */
+/** Yield to the event loop after this many containers. */
 const readAtOnce = 25;
-/** A broken disk may never answer. */
+/** A failing disk may hang forever. */
 const diskDeadlineMs = 1_000;
 
 export function procMeter({
@@ -72,7 +69,7 @@ export function procMeter({
   };
 }
 
-/** By container id. Those that have ended are missing. */
+/** Returns readings by container ID, omitting containers that have exited. */
 async function readAll<C extends { readonly id: string }, R>(
   running: readonly C[],
   read: (container: C) => R | undefined,

@@ -1,4 +1,4 @@
-/** Shells on this host for real: their terminal, environment and end. */
+/** Tests real host shells: their terminal, environment and cleanup. */
 import { existsSync, readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
@@ -20,11 +20,11 @@ const facts: HostCommandFacts = {
 interface Opened {
   readonly shell: ProcessStream;
   readonly life: AbortController;
-  /** Everything so far. */
+  /** All output so far. */
   readonly text: () => string;
   readonly over: Promise<void>;
   type(line: string): Promise<void>;
-  /** Resolves with the first group once it has been written. */
+  /** Waits for matching output and returns the first capture group. */
   says(pattern: RegExp): Promise<string>;
 }
 
@@ -62,7 +62,7 @@ async function open(): Promise<Opened> {
 const isAlive = (pid: string): boolean =>
   existsSync(`/proc/${pid}/stat`) && !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
 
-test('it has its size from the first byte, follows a new one, and ends with the status of the shell', async () => {
+test("starts at the requested size, follows a resize, and returns the shell's exit status", async () => {
   const { shell, type, says, over } = await open();
   await type('echo "<$(stty size)>"');
   expect(await says(/<(\d+ \d+)>/)).toBe('31 91');
@@ -74,7 +74,7 @@ test('it has its size from the first byte, follows a new one, and ends with the 
   expect(await shell.exitCode).toBe(7);
 });
 
-test('nothing of the agent’s environment reaches it', async () => {
+test("does not inherit the agent's environment", async () => {
   process.env['SKEP_SECRET_OF_TEST'] = 'hidden';
   onTestFinished(() => {
     delete process.env['SKEP_SECRET_OF_TEST'];
@@ -87,7 +87,7 @@ test('nothing of the agent’s environment reaches it', async () => {
   expect(text()).not.toContain('NODE_');
 });
 
-test('what it began on its terminal ends with it, also what heeds no hang-up', async () => {
+test("kills the terminal's processes on abort, even those that ignore SIGHUP", async () => {
   const { type, says, life, over } = await open();
   await type('(trap "" HUP; sleep 1000) & echo "pid<$!>"');
   const stubborn = await says(/pid<(\d+)>/);
@@ -97,7 +97,7 @@ test('what it began on its terminal ends with it, also what heeds no hang-up', a
   await expect.poll(() => isAlive(stubborn)).toBe(false);
 });
 
-test('what holds the terminal in the background does not keep an ended shell open, and is killed', async () => {
+test('a background process does not keep an exited shell open, and is killed by SIGKILL', async () => {
   const { shell, type, says, over } = await open();
   await type('(trap "" HUP; sleep 1000) & echo "pid<$!>"');
   const left = await says(/pid<(\d+)>/);
@@ -108,7 +108,7 @@ test('what holds the terminal in the background does not keep an ended shell ope
   await expect.poll(() => isAlive(left)).toBe(false);
 });
 
-test('a lot of output that is read slowly arrives whole', async () => {
+test('delivers large output in full', async () => {
   const { shell, type, over, text } = await open();
   await type('stty -echo; for i in 1 2 3 4 5 6 7 8 9; do head -c 20000 /dev/zero | tr "\\0" x; done; exit 3');
   await over;
@@ -120,7 +120,7 @@ test('a lot of output that is read slowly arrives whole', async () => {
   ).toBe(180_000);
 });
 
-test('under systemd it is a unit of its own that ends with the agent’s', () => {
+test("runs in its own systemd unit, bound to the agent's", () => {
   const command = hostCommand('host.b.x7f3k2', { ...facts, isUnderSystemd: true, agentUnit: 'skep.service' });
   expect(command).toMatchObject({ file: 'systemd-run', unit: 'skep-shell-x7f3k2.service' });
   expect(command.args).toEqual(

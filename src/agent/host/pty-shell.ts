@@ -1,6 +1,6 @@
 /**
- * Opens a login shell on this host, on its own terminal. It ends with the agent at the latest, because its terminal
- * does.
+ * Opens a login shell on this host in a pseudo-terminal. The terminal closes when the agent exits, so the shell cannot
+ * outlive it.
  */
 import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
@@ -22,8 +22,8 @@ import { type HostCommand, hostCommand } from './host-shell-command.ts';
 // Finds all processes of a terminal.
 
 /**
- * The processes of the process session that `leader` began; see setsid(2). The kernel does not use that number again while one
- * of them lives. So if the leader has ended but its number exists, that process is a stranger.
+ * Returns the processes in `leader`'s session; see setsid(2). The kernel does not reuse the PID while any member is
+ * alive, so if it exists after the leader has exited, it belongs to an unrelated process.
  */
 async function sessionMembers(leader: number, hasLeaderEnded: boolean): Promise<number[]> {
   const members: number[] = [];
@@ -40,14 +40,14 @@ async function sessionOf(pid: number): Promise<number | undefined> {
     const stat = await readFile(`/proc/${pid}/stat`, 'utf8');
     return Number(statField(stat, 'session'));
   } catch {
-    // The process has just ended.
+    // The process has just exited.
     return undefined;
   }
 }
 
-// Node has no terminals of its own, so this uses the compiled part of node-pty. Its JavaScript part is not used,
-// because it reads ahead without limit (docs/internals/decisions.md). A release has the file beside the program, a checkout in
-// node_modules.
+// Node has no pseudo-terminal support, so this uses node-pty's native addon, but not its JavaScript wrapper, which
+// reads ahead without limit (docs/internals/decisions.md). The addon is next to the program in a release, and in
+// node_modules in a checkout.
 
 /** The arguments that this version of node-pty expects. */
 interface NativePty {
@@ -69,8 +69,8 @@ interface NativePty {
 
 interface Pty {
   /**
-   * Runs a command on a new terminal, which has its size from the beginning. `onExit` gets the exit status as in a
-   * shell: 128 plus the signal when one ended the process.
+   * Runs a command in a new terminal of the given size. `onExit` gets a shell-style exit status: 128 plus the signal
+   * number if the process was killed.
    */
   fork(
     command: HostCommand,
@@ -80,7 +80,7 @@ interface Pty {
   resize(fd: number, size: TerminalSize): void;
 }
 
-/** Throws `Unavailable` when there is no such file for this host. */
+/** Throws `Unavailable` if there is no addon for this platform. */
 function loadPty(): Pty {
   const { native, helper } = loadNative();
   return {
@@ -93,7 +93,7 @@ function loadPty(): Pty {
   };
 }
 
-/** On macOS, node-pty starts programs through a helper that lies beside it. */
+/** On macOS, node-pty starts programs through a helper next to the addon. */
 function loadNative(): { native: NativePty; helper: string } {
   const load = createRequire(import.meta.url);
   const kind = `${process.platform}-${process.arch}`;
@@ -113,7 +113,7 @@ function loadNative(): { native: NativePty; helper: string } {
   }
 }
 
-/** How long the output is still read after the shell has ended, because a background process may hold the terminal. */
+/** How long to wait for more output after the shell exits, since a background process may hold the terminal open. */
 const lastWordsMs = 200;
 const systemctlDeadlineMs = 5_000;
 
@@ -138,7 +138,7 @@ export function ptyShell({ clock, log, commandOf = hostCommand }: PtyShellOption
     });
     resetCpuShare(pid, log);
     const terminal = new ReadStream(fd);
-    // Without a listener, an error between two reads would end the agent. The next read reports it.
+    // Without a listener, an error between reads would crash the agent. The next read reports it.
     terminal.on('error', (error) => log.debug('host_shell.terminal', { reason: error.message }));
     void exit.promise.then(() => endWithoutWords(terminal, clock));
     const kill = async (signalName: string): Promise<void> => {
@@ -167,7 +167,7 @@ export function ptyShell({ clock, log, commandOf = hostCommand }: PtyShellOption
   };
 }
 
-/** The agent has a higher priority than other programs, also when memory runs out. The shell must not inherit that. */
+/** The shell must not inherit the agent's raised CPU priority and OOM protection. */
 function resetCpuShare(pid: number, log: Log): void {
   try {
     setPriority(pid, 0);

@@ -1,4 +1,4 @@
-/** The installer of a host, with a script in place of install.sh. Without systemd: the agents of tests have none. */
+/** Tests the installer with a stub install.sh, without systemd. */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -27,13 +27,13 @@ async function* chunks(...texts: string[]): AsyncGenerator<Uint8Array> {
 
 const sumOf = (text: string): string => createHash('sha256').update(text).digest('hex');
 
-it('is none where there is no install.sh', () => {
+it('returns no installer if install.sh is missing', () => {
   expect(
     releaseInstaller({ script: '/nonexistent', folder: '/nonexistent', clock: systemClock }),
   ).toBeUndefined();
 });
 
-it('runs the script on the file that came, reports its last lines, and keeps the file no longer', async () => {
+it('runs the script on the received file, reports its last lines, and deletes the file', async () => {
   const { installer, folder } = made('echo "$@"; cat "$2"; echo; exit 4');
   await installer.receive(chunks('hel', 'lo'), { bytes: 5, sha256: sumOf('hello') });
   const report = await installer.run('install', signal);
@@ -43,7 +43,7 @@ it('runs the script on the file that came, reports its last lines, and keeps the
   expect(await installer.last(signal)).toEqual(report);
 });
 
-it('keeps nothing of a file that is not the one announced', async () => {
+it('discards a file whose size or hash does not match', async () => {
   const { installer, folder } = made('exit 0');
   const cases = [
     { bytes: 5, sha256: sumOf('other') },
@@ -58,7 +58,7 @@ it('keeps nothing of a file that is not the one announced', async () => {
   }
 });
 
-it('hands on only what says where the installation is, not what was once asked for', async () => {
+it('passes on variables that locate the installation, but not the original install options', async () => {
   process.env['SKEP_INSTALL_DEMO'] = '1';
   process.env['SKEP_INSTALL_ROOT'] = '/r';
   onTestFinished(() => {
@@ -69,7 +69,7 @@ it('hands on only what says where the installation is, not what was once asked f
   expect((await installer.run('rollback', signal)).lines).toEqual(['SKEP_INSTALL_ROOT=/r']);
 });
 
-it('says that nothing was ever run', async () => {
+it('reports that there is no result before the first run', async () => {
   const { installer, folder } = made('exit 0');
   await expect(installer.last(signal)).rejects.toMatchObject({ code: 'ResourceNotFound' });
   await installer.run('check', signal);

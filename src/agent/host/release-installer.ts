@@ -1,7 +1,6 @@
 /**
- * Installs another release on this host, with the install.sh of the release that runs. install.sh restarts the agent,
- * so it must survive it: it runs as its own systemd unit or process session. It writes its output and status to files, which
- * the next agent can read.
+ * Installs another release using the running release's install.sh. The script restarts the agent, so it runs in its own
+ * systemd unit or process session, and writes its output and status to files for the next agent.
  */
 
 import { spawn } from 'node:child_process';
@@ -33,7 +32,7 @@ const script = [
   'mv "$0/status.new" "$0/status"',
 ].join('; ');
 
-/** Variables that say where this installation is. Settings of its first installation must not count again. */
+/** Variables that locate this installation. Options from the original install must not be applied again. */
 const kept = [
   'PATH',
   'HOME',
@@ -82,7 +81,7 @@ function words(action: InstallerAction, folder: string): string[] {
     case 'check':
       return ['--check', ...file];
     case 'rollback':
-      // `skep upgrade` has asked about the records before the first host went back.
+      // `skep upgrade` has already checked the records, before rolling back the first host.
       return ['--rollback', '--force', '--yes'];
   }
 }
@@ -124,7 +123,7 @@ async function receive(
   });
 }
 
-/** A killed installation leaves its file behind, so the unit decides. install.sh itself also refuses to run twice. */
+/** A killed install leaves its `running` file behind, so check the unit. install.sh also refuses concurrent runs. */
 async function refuseSecond(folder: string): Promise<void> {
   if (!isUnderSystemd() || !existsSync(join(folder, 'running'))) return;
   const isActive = await runShortProgram('systemctl', ['is-active', '--quiet', unit], systemdLimits).then(

@@ -1,4 +1,4 @@
-/** The repositories of the store and of the images, with restic. */
+/** The restic repositories for store and image backups. */
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
@@ -28,7 +28,7 @@ function fileRepository(restic: Restic, options: ResticOptions): FileRepository 
     write: (files, tags) =>
       inMemory(options, files, (cwd) => backUp(restic, tags, ['--', ...Object.keys(files)], { cwd })),
     async writeStream(file, input, tags) {
-      // restic takes the death of this agent for the end of the input.
+      // If this agent dies, restic sees a normal end of input, so tag the snapshot as unfinished at first.
       const id = await backUp(restic, [unfinishedTag], ['--stdin', `--stdin-filename=${file}`], { input });
       await restic.run(['tag', `--set=${tags.join(',')}`, id]);
     },

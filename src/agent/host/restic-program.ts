@@ -1,4 +1,4 @@
-/** Runs restic on one repository: with its keys, and with a deadline for a target that is silent. */
+/** Runs restic on one repository, with its credentials and an inactivity timeout. */
 
 import { lookup } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
@@ -26,10 +26,10 @@ import type { SshConnection, SshFiles } from './ssh-connection.ts';
 import { sshConnectionTo } from './ssh-connection.ts';
 
 export interface ResticOptions {
-  /** Targets that are directories must lie below one of these. */
+  /** Directory targets must be under one of these. */
   readonly backupFolders: readonly string[];
   readonly cacheFolder: string;
-  /** In memory, and for nothing else. ssh reads its key only from a file. */
+  /** A dedicated in-memory directory. ssh reads its key only from a file. */
   readonly keyDirectory: SecretDirectory;
   readonly clock: Clock;
   readonly rng: Rng;
@@ -51,12 +51,12 @@ interface Agent extends Pick<ResticOptions, 'clock' | 'rng'> {
 /** @param cache the name of a directory in the data directory */
 export function resticOptions({ config, clock, rng }: Agent, cache: string): ResticOptions {
   const cacheFolder = join(config.dataDir, cache);
-  // Another data directory gives another place in memory, which the secrets of containers do not share.
+  // A different `dataDir` yields an in-memory directory separate from container secrets.
   const keyDirectory = secretDirectory({ socket: config.socket, dataDir: cacheFolder });
   return { backupFolders: config.cell.backupFolders, cacheFolder, keyDirectory, clock, rng };
 }
 
-/** An agent that was killed has left these. */
+/** Removes keys left behind by a killed agent. */
 export function removeLeftKeys({ keyDirectory }: ResticOptions): void {
   for (const owner of keyDirectory.owners()) keyDirectory.remove(owner);
 }
@@ -81,7 +81,10 @@ export async function withRestic<T>(
   }
 }
 
-/** A program looks at the directory, because a network disk that hangs would take a thread of the agent for ever. */
+/**
+ * Inspects the directory from a child process, because a hung network disk would block one of the agent's threads
+ * forever.
+ */
 async function ask({ clock }: ResticOptions, [program = '', ...args]: string[], signal: AbortSignal) {
   let output = '';
   const onOutput = (chunk: Buffer): void => {
@@ -128,11 +131,11 @@ function prepareSsh(
     directory.write(owner, name, Buffer.from(text));
     return directory.pathOf(owner, name);
   };
-  // ssh cannot read a key that Windows has saved.
+  // ssh cannot read a key with Windows line endings.
   const key = write('key', `${ssh.key.replaceAll('\r', '').trimEnd()}\n`);
   const knownHosts = write('known_hosts', ssh.hostKeys.map((one) => `${sshAlias} ${one}\n`).join(''));
   const config = write('config', sshConfig(target, { key, knownHosts }));
-  // restic often ends before it has passed on why ssh has failed.
+  // restic often exits before it has relayed ssh's error.
   const readLog = (): string => `${directory.read(owner, 'log') ?? ''}`;
   return { config, log: write('log', ''), readLog, connection: sshConnectionTo(directory, target, ssh) };
 }
@@ -191,7 +194,7 @@ export class Restic {
     await this.run(['init']);
   }
 
-  /** The answer of a command with `--json` that is a list. */
+  /** Runs a command with `--json` and returns the list it prints. */
   async list(args: readonly string[]): Promise<string> {
     // A note about the cache may come first.
     return /^(\[|null).*/m.exec(await this.output([...args, '--json']))?.[0] ?? '';
@@ -210,7 +213,7 @@ export class Restic {
     } catch (error) {
       if (!(error instanceof SkepError) || error.code !== 'Busy') throw error;
       await this.#once(['unlock'], { ...running, input: undefined });
-      // The first try has read a part of the input.
+      // Cannot retry: the first attempt consumed part of the input.
       if (running.input !== undefined) throw error;
       await this.#once(args, running);
     }

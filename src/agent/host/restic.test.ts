@@ -6,7 +6,7 @@ import { seededRng } from '../../base/core/rng.ts';
 import { resticRepositories } from './restic.ts';
 import { secretDirectory } from './secret-directory.ts';
 
-test('ssh gets its key without the line ends of Windows', async () => {
+test('strips Windows line endings from the SSH key', async () => {
   const dataDir = mkdtempSync('/dev/shm/skep-test-');
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   const keyDirectory = secretDirectory({ socket: join(dataDir, 'skep.sock'), dataDir });

@@ -1,4 +1,4 @@
-/** The repository of a volume, with restic. */
+/** A volume's restic repository. */
 
 import { readdir, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -20,12 +20,12 @@ import {
 import { type Restic, type ResticOptions, removeLeftKeys, withRestic } from './restic-program.ts';
 import { resticTree } from './restic-tree.ts';
 
-/** restic ends with this when it could not read some files. */
+/** restic's exit code when some files could not be read. */
 const incomplete = 3;
 /**
- * restic 0.14 fills the holes of sparse files. To dig them changes the time of a file, and takes the capabilities from a
- * program. A file stays whole where its file system has no holes. Each file waits for the disk, so several run at once,
- * but only one for each inode.
+ * Recreates the holes of sparse files, which restic 0.14 fills in. Punching holes changes a file's mtime and strips an
+ * executable's capabilities. Files stay unchanged on file systems without holes. The work is disk-bound, so it runs in
+ * parallel, once per inode.
  */
 const digHoles = `find "$1" -type f -size +64k ! -perm /111 -printf '%i %p\\0' | sort -zu -t ' ' -k 1,1 | cut -z -d ' ' -f 2- |
 xargs -0r -n 8 -P 4 sh -c '
@@ -65,7 +65,7 @@ class VolumeRepository implements OpenRepository {
   }
 
   async pass(path: string, { notes, parent, of, onProgress, signal }: PassOptions): Promise<Pass> {
-    // An admin may have put a link in its place, and restic would save only that link.
+    // An admin may have replaced the directory with a symlink, and restic would back up only the link.
     const folder = await realpath(path);
     const time = (at: number): string => new Date(at).toISOString().slice(0, 23).replace('T', ' ');
     // With --one-file-system, restic would skip all files on overlayfs, and every subvolume on btrfs.
@@ -124,9 +124,9 @@ class VolumeRepository implements OpenRepository {
     return this.#restic.run(['check', ...(percent > 0 ? [`--read-data-subset=${percent}%`] : [])]);
   }
 
-  /** It takes no lock, so neither the lock of a dead host nor a target that is read-only holds it up. */
+  /** Takes no lock, so neither a dead host's lock nor a read-only target blocks the restore. */
   async restore(id: string, folder: string): Promise<void> {
-    // The cache would keep a damaged pack, also after somebody has repaired the target.
+    // The cache would keep a damaged pack even after the target is repaired.
     const fromTarget = ['--no-lock', '--no-cache'];
     const [held, restored] = [new Contents(), new Contents()];
 
@@ -138,7 +138,7 @@ class VolumeRepository implements OpenRepository {
     });
     await allEnded([
       listing.then(() => held.requireOneDirectory(id)),
-      // Inside the directory, no name in the backup can hit what lies beside it.
+      // Restore inside the directory, so no name in the backup can overwrite its siblings.
       this.#restic.run(['restore', ...fromTarget, '--verify', ...sparse, `--target=${folder}`, id]),
     ]);
     const [top] = await readdir(folder, { withFileTypes: true });

@@ -1,6 +1,6 @@
 /**
- * Copies directories with rsync. The sender is a client, and the receiver a daemon that serves this one connection. Both talk
- * to the agent through pipes, so no port is opened. The daemon locks itself into its directory with chroot.
+ * Copies directories with rsync. The sender is a client, and the receiver is a single-connection daemon chrooted to its
+ * directory. Both talk to the agent through pipes, so no port is opened.
  */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import * as fs from 'node:fs/promises';
@@ -22,7 +22,7 @@ import { compressedShare, forEachFile } from './file-digest.ts';
 import { listDirectory } from './list-directory.ts';
 
 const [partial, vanished] = [23, 24];
-/** What rsync says about a file that shrinks, or a path that changes, while it reads. The next pass sends those again. */
+/** rsync's errors for a file that shrinks or a path that changes during a read. The next pass resends those files. */
 const raced =
   /^$|vanished|failed verification|^rsync error: some files|^rsync: \[sender\] .*: (No data available|No such file or directory|Not a directory|Is a directory|Too many levels of symbolic links|Invalid argument) \(\d+\)$/;
 const complaintMaxChars = 8_192;
@@ -39,7 +39,7 @@ const always = [
   // Otherwise `cat` fails as soon as checksums arrive faster than rsync reads them.
   '--blocking-io',
 ];
-/** In place of ssh: joins rsync to descriptor 3. Like ssh it ends with the receiver, because rsync waits for that. */
+/** Replaces ssh by connecting rsync to descriptor 3. Like ssh, it exits with the receiver, which rsync waits for. */
 const shell = `--rsh=sh -c 'exec 4<&0 2>&-; cat <&4 >&3 & exec cat <&3' sh`;
 
 /** The path comes from the environment, so it needs no quoting. */
@@ -56,7 +56,7 @@ read only = no
 write only = yes
 `;
 
-/** @param searchPath where the programs are */
+/** @param searchPath the PATH used to find the programs */
 export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Copier {
   const env = { PATH: searchPath, LC_ALL: 'C' };
   return {
@@ -99,7 +99,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
           options,
           signal,
         );
-        // The sender hears every complaint, and judges it. But it may miss the last words about a full disk.
+        // The sender receives and handles the daemon's errors, but may miss a final "disk full" message.
         const checked = ended.then(async (end) => {
           const said = end.status === 0 ? '' : await fs.readFile(log, 'utf8').catch(() => '');
           if (isFull(said)) throw new SkepError('InsufficientResources', 'its disk is full');
@@ -115,7 +115,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
   };
 }
 
-/** One run between two directories of this host. */
+/** Runs rsync once between two local directories. */
 export function copyOnHost(
   from: string,
   to: string,
@@ -133,7 +133,7 @@ export function copyOnHost(
 function withFlags(run: CopyRun, work: (flags: string[]) => Promise<void>): Promise<void> {
   return runInTempDirectory(async (scratch) => {
     const list = join(scratch, 'paths');
-    // rsync would take a name that begins with "#" or ";" for a comment.
+    // rsync would treat a name that starts with "#" or ";" as a comment.
     if (run.paths !== undefined)
       await fs.writeFile(list, run.paths.map((one) => `./${one}\0`).join(''), 'latin1');
     await work([...always, ...flagsOf(run, list), ...sizeFlags(run)]);
@@ -159,8 +159,8 @@ function flagsOf(run: CopyRun, list: string): string[] {
 }
 
 /**
- * A huge file with holes may appear after the survey of a live pass, and would fill the disk. It has changed then, so
- * the next pass sends it.
+ * A huge sparse file may appear after a live pass's scan, and would fill the disk. It is safe to skip, because the next
+ * pass sees it as changed.
  */
 function sizeFlags(run: CopyRun): string[] {
   const { content, isLive, maxBytes = Infinity } = run;
@@ -172,8 +172,8 @@ function sizeFlags(run: CopyRun): string[] {
 }
 
 /**
- * Compression costs far less than passing the same bytes through two agents and a server, unless they do not shrink.
- * Only a live run over everything takes the time to find that out.
+ * Compressing is much cheaper than passing the bytes through two agents and a server, unless they are incompressible.
+ * Only a full live pass takes the time to sample them.
  */
 async function compression(path: string, { content, paths, isLive }: CopyRun): Promise<string[]> {
   const shares: number[] = [];
@@ -192,7 +192,7 @@ interface End {
 
 interface Started {
   readonly child: ChildProcess;
-  /** Rejects when the program is missing, or the signal has ended it. */
+  /** Rejects if the program is missing or the signal aborts. */
   readonly ended: Promise<End>;
 }
 
@@ -213,7 +213,7 @@ function start(
   });
   const stop = (): void => killGroup(child);
   signal.addEventListener('abort', stop, { once: true });
-  // Its helpers would keep the pipes open.
+  // Kill the remaining child processes, which would keep the pipes open.
   child.on('exit', stop);
   const ended = new Promise<End>((resolve, reject) => {
     child.on('error', (error) => reject(notStarted(program, error)));
@@ -224,12 +224,12 @@ function start(
   return { child, ended: ended.finally(() => signal.removeEventListener('abort', stop)) };
 }
 
-/** With all its children. */
+/** Kills the process and all its children. */
 function killGroup(child: ChildProcess): void {
   try {
     if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
   } catch {
-    // They have all ended.
+    // The whole group has already exited.
   }
 }
 
@@ -258,14 +258,14 @@ function requireSuccess({ program, status, complaint }: End): void {
   throw new SkepError(isFull(complaint) ? 'InsufficientResources' : 'Unavailable', message);
 }
 
-/** Passes bytes both ways until the programs at both ends have ended. A slow reader slows the writer down. */
+/** Relays bytes in both directions, with backpressure, until both programs have exited. */
 async function connect(
   line: Line,
   { input, output, child, ended }: Started & { readonly input: Writable; readonly output: Readable },
   clock: Clock,
   signal: AbortSignal,
 ): Promise<End> {
-  // The status of the program says why a pipe broke.
+  // The program's exit status explains a broken pipe.
   for (const pipe of [input, output]) pipe.on('error', () => undefined);
   const out = async (): Promise<End> => {
     for await (const chunk of untilBroken(output, clock)) await line.write(chunk);
@@ -297,7 +297,7 @@ async function* untilBroken(output: Readable, clock: Clock): AsyncGenerator<Uint
   try {
     yield* freeing(gathered(output, frameBytes, clock));
   } catch {
-    // The program has ended with input unread.
+    // The program exited with unread input.
   }
 }
 

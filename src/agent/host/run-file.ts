@@ -1,4 +1,4 @@
-/** The last runs and starts on this host: `runs.json` in the directory of the agent. */
+/** Stores this host's latest runs and starts in `runs.json` in the data directory. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

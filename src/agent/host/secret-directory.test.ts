@@ -1,4 +1,4 @@
-/** From the directory of the operator to the one that a container mounts. */
+/** Tests how an operator's directory is reproduced for a container to mount. */
 import { chmodSync, chownSync, lstatSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { secretDirectory } from './secret-directory.ts';
 const noRoot = process.getuid?.() === 0 ? undefined : 'only root gives files away';
 
 test.skipIf(because(noRoot))(
-  'a directory keeps all modes and owners, unless the service names an owner',
+  "preserves a directory's modes and owners, unless the service sets an owner",
   async () => {
     const top = mkdtempSync(join(tmpdir(), 'skep-owners-'));
     const folder = secretDirectory({ socket: join(top, 'socket'), dataDir: top });
@@ -43,7 +43,7 @@ test.skipIf(because(noRoot))(
   },
 );
 
-test.skipIf(because(noRoot))('with userns-remap a secret belongs to the user that the container sees', () => {
+test.skipIf(because(noRoot))('with userns-remap, a secret is owned by the remapped user', () => {
   const top = mkdtempSync(join(tmpdir(), 'skep-owners-'));
   const folder = secretDirectory({ socket: join(top, 'socket'), dataDir: top }, () => ({
     uid: 300_000,

@@ -1,6 +1,6 @@
 /**
- * Keeps secrets in a tmpfs that the host has already. The agent may not mount one, and under systemd the engine would not
- * see it.
+ * Stores secrets in an existing tmpfs. The agent is not allowed to mount its own, and under systemd the engine would
+ * not see it.
  */
 
 import { createHash } from 'node:crypto';
@@ -25,13 +25,13 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { Owner } from '../core/isolation.ts';
 import type { FileAccess, SecretDirectory } from '../secrets/directory.ts';
 
-/** tmpfs and ramfs, as statfs(2) names them. */
+/** The statfs(2) magic numbers of tmpfs and ramfs. */
 const memoryTypes = [0x01021994, 0x858458f6];
 
 const isInMemory = (path: string): boolean =>
   existsSync(path) ? memoryTypes.includes(statfsSync(path).type) : isInMemory(dirname(path));
 
-/** Everybody may create a directory in /dev/shm, also one with our name. */
+/** Any user can create a directory in /dev/shm, including one with our name. */
 function isPrivate(path: string): boolean {
   const found = lstatSync(path, { throwIfNoEntry: false });
   return found?.isDirectory() === true && found.uid === process.getuid?.() && (found.mode & 0o077) === 0;
@@ -42,14 +42,14 @@ function makeRoot(root: string): void {
     const message = 'this host has no tmpfs at /run or /dev/shm, and Skep never writes secrets to disk';
     throw new SkepError('InvalidConfig', message);
   }
-  // The socket may come there later, and users must reach it.
+  // The socket may be created here later, and users must be able to reach it.
   if (mkdirSync(dirname(root), { recursive: true }) !== undefined) chmodSync(dirname(root), 0o755);
   mkdirSync(root, { recursive: true, mode: 0o700 });
   if (!isPrivate(root))
     throw new SkepError('InvalidConfig', `${root} is accessible to other users: remove the directory`);
 }
 
-/** Gives a file to a user of a container. Root of a container is this agent's user, unless the engine remaps it. */
+/** Sets a file's owner to a container user. Container root is the agent's user, unless the engine remaps it. */
 function give(path: string, { uid = 0, gid = 0 }: Omit<FileAccess, 'mode'>, root: Owner | undefined): void {
   if (root !== undefined) return lchownSync(path, root.uid + uid, root.gid + gid);
   try {
@@ -62,8 +62,8 @@ function give(path: string, { uid = 0, gid = 0 }: Omit<FileAccess, 'mode'>, root
 }
 
 /**
- * The directory lies beside the socket, or else in /dev/shm. The data directory tells the agents of one host apart.
- * @param remappedTo who root of a container is on this host, with `userns-remap`
+ * The directory is next to the socket, or else in /dev/shm. A hash of `dataDir` separates agents on the same host.
+ * @param remappedTo the host user that container root maps to with `userns-remap`
  */
 export function secretDirectory(
   { socket, dataDir }: { readonly socket: string; readonly dataDir: string },
@@ -86,9 +86,9 @@ export function secretDirectory(
       mkdirSync(dirname(path), { recursive: true });
       const isThere = isFile(path);
       if (isThere) chmodSync(path, mode | 0o200);
-      // The engine makes a directory where it misses the source of a mount.
+      // The engine creates a directory if a mount source is missing.
       else rmSync(path, { recursive: true, force: true });
-      // It is cut afterwards, so that no reader finds it empty.
+      // Truncate after writing, so readers never see an empty file.
       writeFileSync(path, content, { flag: isThere ? 'r+' : 'w' });
       truncateSync(path, content.length);
       give(path, access, remappedTo());
@@ -98,7 +98,7 @@ export function secretDirectory(
       const top = pathOf(owner, name);
       makeRoot(root);
       rmSync(top, { recursive: true, force: true });
-      // An archive need not name the directories above a file.
+      // An archive may omit a file's parent directories.
       const makeFolder = (path: string): void => {
         if (existsSync(path)) return;
         makeFolder(dirname(path));
@@ -114,7 +114,7 @@ export function secretDirectory(
         if (kind === 'file') writeFileSync(path, content);
         if (kind === 'symlink') symlinkSync(content, path);
         give(path, { uid: uid ?? had?.uid, gid: gid ?? had?.gid }, remappedTo());
-        // An agent that is not root could not empty a directory that its owner may not write.
+        // A non-root agent could not empty a directory without owner write permission.
         if (kind !== 'symlink')
           chmodSync(path, kind === 'file' || process.getuid?.() === 0 ? mode : mode | 0o700);
       }
@@ -127,7 +127,7 @@ export function secretDirectory(
   };
 }
 
-/** It follows no link. */
+/** Does not follow symlinks. */
 function filesBelow(path: string): Buffer[] | undefined {
   if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) return undefined;
   return readdirSync(path)

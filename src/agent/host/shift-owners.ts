@@ -1,8 +1,11 @@
-/** Gives files from a host without `userns-remap` to the same users of containers on a host with it. */
+/**
+ * Shifts the owners of files from a host without `userns-remap`, so they belong to the same container users on a host
+ * with it.
+ */
 import { chmod, lchown, lstat, readdir } from 'node:fs/promises';
 import { type Owner, remappedIds } from '../core/isolation.ts';
 
-/** An id that is shifted already stays, so a file with two names is shifted once. */
+/** IDs that are already shifted are kept, so a hard-linked file is shifted only once. */
 const onHost = (id: number, root: number): number => (id < Math.min(root, remappedIds) ? id + root : id);
 
 export async function shiftOwners(folder: string, root: Owner, signal: AbortSignal): Promise<void> {

@@ -1,15 +1,15 @@
-/** Finds the static busybox of this host, which containers with steps get as a mount. */
+/** Finds this host's static busybox, which is mounted into containers that have steps. */
 import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Commands, StepHost, StepTools } from '../steps/ports.ts';
 import type { ToolsOptions } from '../steps/tools.ts';
 
-/** So an admin who installs it need not restart the agent. */
+/** Recheck periodically, so installing busybox does not require an agent restart. */
 const lookEveryMs = 30_000;
 const interpreterHeader = 3;
 
-/** Whether it is a 64-bit ELF program that names no loader. */
+/** Whether the file is a 64-bit ELF executable without a dynamic loader. */
 function isStatic(path: string): boolean {
   const head = Buffer.alloc(2_048);
   try {

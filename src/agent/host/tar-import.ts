@@ -1,6 +1,6 @@
 /**
- * Unpacks an archive with GNU tar, and compares the files with it. The archive passes only once, so a second tar reads it
- * at the same time, and prints the name and content of each entry.
+ * Extracts an archive with GNU tar and verifies the files against it. The archive is streamed only once, so a second
+ * tar reads it in parallel and prints each entry's name and content.
  */
 import { once } from 'node:events';
 import { lstat } from 'node:fs/promises';
@@ -17,7 +17,7 @@ interface Call {
   readonly signal: AbortSignal;
 }
 
-/** Without `--ignore-zeros`, tar would drop the second of two joined archives in silence. */
+/** Without `--ignore-zeros`, tar would silently drop the second of two concatenated archives. */
 const reading = ['--extract', '--ignore-zeros', '--verbose'];
 const unpacking = ['--same-owner', '--same-permissions', '--block-number', '--warning=no-timestamp'];
 const printing = ['--to-stdout', '--verbose', '--numeric-owner', '--quoting-style=c', '--warning=none'];
@@ -57,15 +57,15 @@ export async function unpack(folder: string, archive: AsyncIterable<Uint8Array>,
 }
 
 /**
- * GNU tar refuses names with "..", and makes links that lead outside only after all files. So nothing escapes from an
- * empty directory. But it takes an archive that ends between two entries, and only its listing shows the difference.
+ * GNU tar rejects names with ".." and creates outward links only after all files, so nothing can escape an empty
+ * directory. But it accepts an archive truncated between entries, which only its listing reveals.
  */
 async function extract(folder: string, chunks: AsyncGenerator<Uint8Array>, call: Call): Promise<void> {
   let last = '';
   const onOutput = inLines((line) => {
     if (line.startsWith('block ') && !/^block \d+: \*\* End of File \*\*$/.test(line)) last = line;
   });
-  // A tar that fails must not close the stream, because the client hears the reason through it.
+  // A failing tar must not close the stream, which also carries the error to the client.
   const input = { [Symbol.asyncIterator]: () => ({ next: () => chunks.next() }) };
   const args = [...reading, ...unpacking, ...tarFlags];
   const end = await runProgram('tar', args, { ...call, cwd: folder, input, onOutput }).catch(
@@ -81,9 +81,9 @@ async function extract(folder: string, chunks: AsyncGenerator<Uint8Array>, call:
     throw archiveRefusal('unexpected end of file', true);
 }
 
-/** Reads what the second tar prints: a line for each entry, and after that of a file its content. */
+/** Parses the second tar's output: a line per entry, followed by the content for regular files. */
 class SentEntries {
-  /** The last entry of each name counts. Undefined: it is no regular file. */
+  /** The last entry with each name wins. The value is undefined unless it is a regular file. */
   readonly entries = new Map<string, { readonly size: number; readonly digest: number } | undefined>();
   #line = '';
   #file: { readonly name: string; readonly size: number; readonly hash: Checksum; left: number } | undefined;

@@ -1,4 +1,4 @@
-/** Limits programs that work on a whole volume, such as cp, du, rm and sync. */
+/** Sets a deadline for programs that process a whole volume, such as cp, du, rm and sync. */
 import { SkepError } from '../../base/core/errors.ts';
 import { type ProgramEnd, type ProgramOptions, runProgram } from '../../base/run-program.ts';
 

@@ -14,7 +14,7 @@ const { signal } = new AbortController();
 test.each<[string, (dataDir: string, clock: Clock) => Promise<unknown>]>([
   ['du', (dataDir, clock) => volumeDirectories({ dataDir, clock }).sizeAt(dataDir, { signal })],
   ['sync', (dataDir, clock) => volumeFiles(clock).flush(dataDir, signal)],
-])('a %s that hangs on a volume has ended when its deadline is reported', async (program, run) => {
+])('kills a hung %s before reporting the timeout', async (program, run) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'volumes-'));
   onTestFinished(() => {
     vi.unstubAllEnvs();

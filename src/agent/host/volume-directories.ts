@@ -1,6 +1,6 @@
 /**
- * Keeps the sets of volumes on the disk of this host: `ROOT/ID/data`, with the label `ROOT/ID/set.json`. Large trees are
- * left to cp, du and rm, so the agent's thread stays free.
+ * Stores volume sets on this host as `ROOT/ID/data`, with metadata in `ROOT/ID/set.json`. Large trees are handled by
+ * cp, du and rm, so the event loop is not blocked.
  */
 
 import { constants } from 'node:fs';
@@ -20,10 +20,13 @@ import { listDirectory } from './list-directory.ts';
 import { runTreeProgram } from './tree-program.ts';
 
 const labelName = 'set.json';
-/** It shows that the right disk is mounted. */
+/** A marker file that shows that the right disk is mounted. */
 const markName = '.skep-volumes';
 const pausePrefix = '.paused-';
-/** Beside the files of an adopted Docker volume. It goes with that, so a new one of the same name is not taken for it. */
+/**
+ * A marker next to an adopted Docker volume's files. It is deleted with the volume, so a new volume with the same name
+ * is not mistaken for it.
+ */
 const adoptedMark = (path: string, id: string): string => join(dirname(path), `skep-set-${id}`);
 const xfs = 0x58465342;
 const btrfs = 0x9123683e;
@@ -34,12 +37,12 @@ interface Call {
 
 interface Options {
   readonly dataDir: string;
-  /** Absent: `volumes` in the data directory. */
+  /** Defaults to `volumes` in the data directory. */
   readonly volumeDir?: string | undefined;
   readonly clock: Clock;
 }
 
-/** It creates nothing before the first set. */
+/** Creates nothing on disk until the first set is created. */
 export function volumeDirectories(options: Options): VolumeDirectories {
   return new DiskFolders(options);
 }
@@ -47,7 +50,7 @@ export function volumeDirectories(options: Options): VolumeDirectories {
 class DiskFolders implements VolumeDirectories {
   readonly root: string;
   readonly #options: Options;
-  /** By set. */
+  /** Keyed by set ID. */
   readonly #adoptedPaths = new Map<string, string>();
   #probed: { readonly device: number; readonly canSnapshot: Promise<boolean> } | undefined;
 
@@ -110,7 +113,7 @@ class DiskFolders implements VolumeDirectories {
   async complete(id: string, { signal }: Call): Promise<void> {
     const label = await this.#existing(id);
     const path = this.pathOf(id);
-    // A link would let containers mount whatever it leads to.
+    // A symlink would let containers mount whatever it points to.
     if (!(await onDisk(`read volume copy ${id}`, () => fs.lstat(path))).isDirectory())
       throw new SkepError('InvalidStateTransition', `${path} is a symlink, not a directory`);
     await this.#run('sync', ['--file-system', path], signal);
@@ -139,7 +142,7 @@ class DiskFolders implements VolumeDirectories {
       const path = join(await fs.realpath(this.pathOf(id)), below);
       const aside = join(this.#folderOf(id), 'unfinished-fill');
       await this.#run('rm', ['-rf', '--one-file-system', '--', aside], signal);
-      // A link may lead to any directory of the host.
+      // A symlink could point to any host directory.
       if ((await orMissing(fs.realpath(path))) !== path) return aside;
       await fs.mkdir(aside);
       for (const name of await fs.readdir(path)) await renameDurably(join(path, name), join(aside, name));
@@ -147,13 +150,16 @@ class DiskFolders implements VolumeDirectories {
     });
   }
 
-  /** The data is renamed first, so half of it never passes for a set. The label goes last, so a later try finds the rest. */
+  /**
+   * Renames the data first, so a partial delete never looks like a valid set. Deletes the label last, so a retry finds
+   * the remains.
+   */
   async remove(id: string, { signal }: Call): Promise<void> {
     const folder = this.#folderOf(id);
     const [data, removed] = [join(folder, 'data'), join(folder, 'removed')];
     const rm = (path: string) => this.#run('rm', ['-rf', '--one-file-system', '--', path], signal);
     await rm(removed);
-    // On a full disk even a rename may fail, and then removing matters most.
+    // Even a rename can fail on a full disk, which is when removal matters most.
     await fs.rename(data, removed).catch(() => rm(data));
     await rm(removed);
     const { docker } = (await this.#label(id)) ?? {};
@@ -173,7 +179,7 @@ class DiskFolders implements VolumeDirectories {
   }
 
   async sizeAt(path: string, { signal }: Call): Promise<number> {
-    // du fails when a file vanishes meanwhile, but still prints the sum. With -x it would skip all files on overlayfs.
+    // du fails if a file vanishes, but still prints the total. With -x it would skip all files on overlayfs.
     const hasSum = (output: string) => /^\d+\s/.test(output);
     return Number.parseInt(await this.#run('du', ['-sB1', `${path}/`], signal, hasSum), 10);
   }
@@ -267,7 +273,10 @@ class DiskFolders implements VolumeDirectories {
     await syncDirectory(this.root);
   }
 
-  /** The data directory remembers that the root was used. Without that, a new volume would land below an empty mount point. */
+  /**
+   * A file in the data directory that records the root in use. Without it, a new volume could end up under an empty
+   * mount point.
+   */
   get #memory(): string {
     return join(this.#options.dataDir, 'volume-folder');
   }
@@ -290,7 +299,7 @@ class DiskFolders implements VolumeDirectories {
   }
 }
 
-/** XFS can be made without reflinks, so only a try shows it. */
+/** XFS can be formatted without reflink support, so test it. */
 async function canReflink(folder: string, type: number): Promise<boolean> {
   if (type !== xfs) return type === btrfs;
   const probe = join(folder, `.reflink-${process.pid}`);
@@ -299,7 +308,7 @@ async function canReflink(folder: string, type: number): Promise<boolean> {
     await fs.copyFile(probe, `${probe}.copy`, constants.COPYFILE_FICLONE_FORCE);
     return true;
   } catch (error) {
-    // A full disk says nothing, and reflinks are the default.
+    // A full disk is inconclusive, and reflinks are enabled by default.
     return errnoOf(error) !== 'ENOTSUP' && errnoOf(error) !== 'EOPNOTSUPP';
   } finally {
     await Promise.allSettled([probe, `${probe}.copy`].map((path) => fs.rm(path, { force: true })));

@@ -35,7 +35,7 @@ export function volumeFiles(clock: Clock): VolumeFiles {
   const after = (at: number): string => `@${(at - tickMs) / 1_000}`;
   return {
     async flush(folder, signal) {
-      // What was marked before must be older than the result.
+      // Ensures that files marked earlier are older than the returned time.
       await clock.sleep(2 * tickMs, signal);
       const at = clock.now();
       const end = await runTreeProgram('sync', ['--file-system', folder], { clock, signal });

@@ -1,4 +1,4 @@
-/** Copies between cells, and which copies stay on a full disk. */
+/** Tests copying images between cells, and which copies are kept on a full disk. */
 
 import { expect, test, vi } from 'vitest';
 import { buildDesired } from '../../../test/kit/builders.ts';
@@ -18,7 +18,7 @@ const archive = await tarOf(oldLayout(good, 'web:1'));
 const pushed = `web:1@${good.id}`;
 const pulled = `hub.example.org/web:1@${digestOf('manifest')}`;
 
-test('a pushed image comes from a cell and no registry is asked, also after its tag has moved', async () => {
+test('copies a pushed image from another cell without a registry, even after its tag has moved', async () => {
   const { c, load, need } = await imageWorld();
   await load(archive);
   await load(await tarOf(oldLayout(other, 'web:1')));
@@ -27,7 +27,7 @@ test('a pushed image comes from a cell and no registry is asked, also after its 
   expect(c.pulls).toEqual([]);
 });
 
-test('the pull policy "always" gets what was pushed last, and asks no registry', async () => {
+test('pull policy "always" gets the latest push without contacting a registry', async () => {
   const { c, load, assign, server } = await imageWorld();
   c.engine.hold(other, { copyOf: 'web:1' });
   await load(archive);
@@ -36,7 +36,7 @@ test('the pull policy "always" gets what was pushed last, and asks no registry',
   expect([c.engine.find('web:1'), c.pulls]).toEqual([good, []]);
 });
 
-test('when no cell has a pushed image, the error says what to do and no registry is asked', async () => {
+test('suggests pushing again, without contacting a registry, if no cell has a pushed image', async () => {
   const { a, c, load, need } = await imageWorld();
   await load(archive, '--cell', 'a');
   a.engine.held.clear();
@@ -46,7 +46,7 @@ test('when no cell has a pushed image, the error says what to do and no registry
   expect(c.pulls).toEqual([]);
 });
 
-test('a cell gets no image that its work does not name', async () => {
+test('a cell cannot fetch an image that none of its workloads use', async () => {
   const { c, load, assign, server } = await imageWorld();
   await load(archive);
   await assign('c', 'db:1');
@@ -55,14 +55,14 @@ test('a cell gets no image that its work does not name', async () => {
   );
 });
 
-test('other content under a pushed name is passed over', async () => {
+test('skips a copy whose content does not match the pushed digest', async () => {
   const { a, load, need } = await imageWorld();
   await load(archive);
   a.engine.hold(other, { copyOf: pushed });
   expect(await need('c', pushed)).toBe(good.id);
 });
 
-test('when one cell sends other layers than it has offered, the image comes from the next', async () => {
+test('falls back to the next cell if one sends different layers than it offered', async () => {
   const { a, c, load, need } = await imageWorld();
   await load(archive);
   const saved = await a.engine.save(pushed);
@@ -71,7 +71,7 @@ test('when one cell sends other layers than it has offered, the image comes from
   expect(c.engine.find(pushed)).toEqual(good);
 });
 
-test('without its registry, an image is what the cells that run it have; in doubt it is not copied', async () => {
+test('when the registry is down and copies differ, trusts only cells that run the image', async () => {
   const { a, b, assign, need } = await imageWorld();
   a.engine.hold(other, { copyOf: pulled });
   b.engine.hold(good, { copyOf: pulled });
@@ -80,7 +80,7 @@ test('without its registry, an image is what the cells that run it have; in doub
   expect(await need('c', pulled)).toBe(good.id);
 });
 
-test('a tag is copied when its registry is away, but not when the registry does not know it', async () => {
+test('copies a tag if its registry is unreachable, but not if the registry lacks it', async () => {
   const { a, c, need } = await imageWorld();
   a.engine.hold(good, { copyOf: 'web:1' });
   c.pullFails = 'image-not-found';
@@ -89,7 +89,7 @@ test('a tag is copied when its registry is away, but not when the registry does 
   expect(await need('c', 'web:1')).toBe(good.id);
 });
 
-/** Cells a and b have web:1 to web:4. Definitions name the first three. */
+/** Cells a and b have web:1 to web:4. Definitions reference the first three. */
 async function withHistory() {
   const world = await imageWorld();
   for (const generation of [1, 2, 3, 4]) {
@@ -109,7 +109,7 @@ async function withHistory() {
   return { ...world, on };
 }
 
-test('on a full disk, what nothing names goes first, then what older definitions name, but never its last copy', async () => {
+test('on a full disk, removes unreferenced images, then those of older definitions, but keeps their last copy', async () => {
   const { a, b, on } = await withHistory();
   await a.exchange.makeRoom();
   expect(on(a)).toEqual([1, 2, 3]);
@@ -123,14 +123,14 @@ test('on a full disk, what nothing names goes first, then what older definitions
 test('two disks that fill at once keep a copy between them', async () => {
   const { a, b, on } = await withHistory();
   await Promise.all([a.exchange.makeRoom(), b.exchange.makeRoom()]);
-  // b asks when a may delete its copy, but still has it.
+  // b checks after a is cleared to delete its copy, but before it does.
   a.beforeRemoval = () => b.exchange.makeRoom();
   await a.exchange.makeRoom();
   expect(on(a)).toEqual([2, 3]);
   expect(on(b)).toEqual([1, 2, 3]);
 });
 
-test('two cells on one engine have one copy', async () => {
+test('two cells that share an engine count as one copy', async () => {
   const { a, b, on } = await withHistory();
   b.engine.store = a.engine.store;
   while (await a.exchange.makeRoom());
@@ -141,7 +141,7 @@ type World = Awaited<ReturnType<typeof withHistory>>;
 const pushedTags = async ({ server }: World) =>
   [...new Set((await listPushes(server.bbs, server.signal)).map(({ image }) => image))].sort().join(' ');
 
-test('skep image prune removes what nothing names, with its records, and keeps every rollback', async () => {
+test('skep image prune removes unreferenced images and their records, and keeps those needed for rollback', async () => {
   const world = await withHistory();
   const { a, b, on, server } = world;
   const prune = (...flags: string[]) => runCli(['image', 'prune', ...flags], { server: server.socketPath });
@@ -160,7 +160,7 @@ test('skep image prune removes what nothing names, with its records, and keeps e
   ]);
 });
 
-test('a prune that leaves cells out does not say that they have no unused images', async () => {
+test('prune does not claim that there are no unused images when cells could not be checked', async () => {
   const { a, b, server } = await withHistory();
   for (const { exchange } of [a, b]) vi.spyOn(exchange, 'prune').mockRejectedValue(new Error('cannot tell'));
   const run = runCli(['image', 'prune', '--yes'], { server: server.socketPath });
@@ -170,14 +170,14 @@ test('a prune that leaves cells out does not say that they have no unused images
   ]);
 });
 
-test('a prune keeps an image that has got a user since the list', async () => {
+test('prune keeps an image that came into use after the listing', async () => {
   const { a, on, assign } = await withHistory();
   const ids = (await a.exchange.prune()).map(({ id }) => id);
   await assign('c', 'web:4');
   expect([ids.length, await a.exchange.prune(ids), on(a)]).toEqual([1, [], [1, 2, 3, 4]]);
 });
 
-test('the loss of the last copy is a problem, until the image is pushed again', async () => {
+test('reports the loss of the last copy until the image is pushed again', async () => {
   const { a, b, census, server, load } = await withHistory();
   const found = async () => {
     await census.findLost(server.signal);
@@ -191,7 +191,7 @@ test('the loss of the last copy is a problem, until the image is pushed again', 
   expect(await found()).toEqual(['image.lost-earlier web:2']);
 });
 
-test('the leader forgets a push that is gone, unless it is named, the last one, or a cell is silent', async () => {
+test('the leader forgets a lost push unless it is referenced, is the latest, or a cell does not respond', async () => {
   const world = await withHistory();
   const { a, b, c, census, server, load } = world;
   await load(await tarOf(oldLayout(made('web:5'), 'web:5')));

@@ -86,7 +86,7 @@ class Fixture implements Sender {
 const away = new SinkError('nothing listens');
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, at) => String(at));
 
-test('a sink gets the lines of its applications from the time at which it was added', async () => {
+test("forwards the selected applications' lines from the time the sink was added", async () => {
   const fixture = new Fixture();
   fixture.logs.batchSize = 1;
   fixture.writes(['old', 'older'], { application: 'shop' }, fixture.addedAt - 1);
@@ -100,7 +100,7 @@ test('a sink gets the lines of its applications from the time at which it was ad
   expect(fixture.feed.progress).toEqual({ behindMs: 0 });
 });
 
-test('a cell whose clock is behind that of the server sends new lines', async () => {
+test("forwards new lines when the cell's clock is behind the server's", async () => {
   const fixture = new Fixture();
   fixture.addedAt += 3_600_000;
   await fixture.start().seconds(3);
@@ -110,7 +110,7 @@ test('a cell whose clock is behind that of the server sends new lines', async ()
 });
 
 test.each([0, 30_000])(
-  'a target that was away misses nothing across a restart (window %i ms)',
+  'loses no lines across a target outage and a restart (window %i ms)',
   async (windowMs) => {
     const fixture = Object.assign(new Fixture(), { windowMs }).start();
     fixture.writes(['1']);
@@ -129,7 +129,7 @@ test.each([0, 30_000])(
   },
 );
 
-test('a planned stop confirms what is on its way, so nothing comes twice', async () => {
+test('a graceful stop confirms in-flight lines, so none are sent twice', async () => {
   const fixture = Object.assign(new Fixture(), { windowMs: 30_000 }).start();
   fixture.writes(['1']);
   await fixture.seconds(3);
@@ -138,7 +138,7 @@ test('a planned stop confirms what is on its way, so nothing comes twice', async
   expect([fixture.kept, fixture.sends]).toEqual([['1'], [1]]);
 });
 
-test('a planned stop lets a confirmation end that has begun', async () => {
+test('a graceful stop waits for a confirmation in progress', async () => {
   const fixture = Object.assign(new Fixture(), { confirmMs: 1_000 });
   fixture.writes(['1']);
   await fixture.start().seconds(0.5);
@@ -147,7 +147,7 @@ test('a planned stop lets a confirmation end that has begun', async () => {
   expect([fixture.kept, fixture.sends]).toEqual([['1'], [1]]);
 });
 
-test('what the cell has deleted meanwhile is counted once, and the target hears of it', async () => {
+test('counts logs deleted during an outage once, and reports them to the target', async () => {
   const fixture = Object.assign(new Fixture(), { failure: away as Error | undefined }).start();
   const cut = fixture.writes(['1', '2', '3']);
   const gone = fixture.writes(['4'], { instanceGuid: 'i2' });
@@ -169,7 +169,7 @@ test('what the cell has deleted meanwhile is counted once, and the target hears 
   expect(fixture.file).not.toContain(cut);
 });
 
-test('refused lines hold up no others, and their count survives a restart', async () => {
+test('rejected lines do not block others, and their count survives a restart', async () => {
   const fixture = new Fixture().start();
   fixture.refusal = { count: 2, reason: 'too old' };
   for (const text of ['1', '2']) {
@@ -184,7 +184,7 @@ test('refused lines hold up no others, and their count survives a restart', asyn
   ]);
 });
 
-test('it waits as long as the target asks, but not for hours', async () => {
+test("honours the target's retry delay, up to ten minutes", async () => {
   const fixture = Object.assign(new Fixture(), { failure: new SinkError('429', 86_400_000) }).start();
   fixture.writes(['1']);
   await fixture.seconds(590);
@@ -193,7 +193,7 @@ test('it waits as long as the target asks, but not for hours', async () => {
   expect(fixture.sends).toHaveLength(2);
 });
 
-test('a target that hangs costs one batch of memory, shows as behind, and holds up no stop', async () => {
+test('with a hung target, buffers one batch, reports the lag and can still stop', async () => {
   const fixture = Object.assign(new Fixture(), { hangs: true }).start();
   fixture.writes(numbers(50_000));
   await fixture.seconds(20);
@@ -207,7 +207,7 @@ test('a target that hangs costs one batch of memory, shows as behind, and holds 
 });
 
 test.each([(text: string) => text.slice(0, -9), () => '', () => '\0\0\0', () => '{"confirmed":[["a","x"]]}'])(
-  'a torn position file loses no line, and the sink says why lines come twice (%#)',
+  'resends lines after a torn position file, and reports why (%#)',
   async (tear) => {
     const fixture = new Fixture().start();
     fixture.writes(['1']);
@@ -223,7 +223,7 @@ test.each([(text: string) => text.slice(0, -9), () => '', () => '\0\0\0', () => 
   },
 );
 
-test('lines keep flowing on a full disk, and the position is saved when there is room', async () => {
+test('keeps forwarding on a full disk, and saves the position once space is freed', async () => {
   const fixture = new Fixture();
   fixture.diskError = Object.assign(new Error('ENOSPC'), { code: 'ENOSPC' });
   await fixture.start().seconds(3);
@@ -241,7 +241,7 @@ test('lines keep flowing on a full disk, and the position is saved when there is
   ]);
 });
 
-test('a log that cannot be read holds up no other', async () => {
+test('an unreadable log does not block the others', async () => {
   const fixture = new Fixture();
   const broken = fixture.writes(['1']);
   fixture.writes(['2'], { instanceGuid: 'i2' });
@@ -254,7 +254,7 @@ test('a log that cannot be read holds up no other', async () => {
   expect([fixture.kept, fixture.feed.progress?.note]).toEqual([['2'], 'cannot read a log file for web: EIO']);
 });
 
-test('the lines before a position are on the disk before that position is', async () => {
+test('flushes log lines to disk before saving their position', async () => {
   const fixture = new Fixture();
   const key = fixture.writes(['1']);
   const flushes: unknown[] = [];

@@ -1,6 +1,6 @@
 /**
- * Brings the lines of a cell to one sink. The store of logs is its only queue: it holds one batch in memory, and after
- * a failure it reads again from the last confirmed positions.
+ * Forwards a cell's logs to one sink. The log store is the only queue: the feed holds one batch in memory, and rereads
+ * from the last confirmed positions after a failure.
  */
 import type { CellSink, SinkProgress } from '../../api/log-sinks/sink-protocol.ts';
 import { type Clock, type Timer, toNextBeat, wakeableSleep, withDeadline } from '../../base/clock.ts';
@@ -18,16 +18,16 @@ import { ownLine, type Sender, SinkError, type SinkLine } from './sender.ts';
 
 export const beatMs = 2_000;
 const batchChars = 200_000;
-/** What a line costs beside its text. */
+/** Per-line overhead in addition to the text. */
 const lineChars = 80;
-/** After so many batches of one log, the others have their turn. */
+/** Maximum consecutive batches from one log before moving to the next. */
 const turnBatches = 8;
 const retry = { firstMs: 1_000, maxMs: 30_000 } as const;
 const retryAfterMaxMs = 10 * 60_000;
 export const lastingMs = 60_000;
 const behindMinMs = 10_000;
 export const saveEveryMs = 30_000;
-/** For the last confirmation, and for the last save. */
+/** Timeout for the final confirmation, and again for the final save. */
 const stopDeadlineMs = 2_000;
 const damageShownMs = 60 * 60_000;
 
@@ -69,7 +69,7 @@ export class Feed {
     this.#positions = new Positions(options.sink.addedAt);
   }
 
-  /** Undefined until it has looked at the logs. */
+  /** Undefined until the logs have been listed once. */
   get progress(): SinkProgress | undefined {
     if (!this.#hasLooked) return undefined;
     const { clock } = this.#options;
@@ -93,7 +93,7 @@ export class Feed {
   async run(stop: AbortSignal): Promise<void> {
     const { clock } = this.#options;
     const rest = wakeableSleep(clock, stop);
-    // What is on its way gets time to be confirmed, so that a planned restart sends no line twice.
+    // Give in-flight lines time to be confirmed, so a graceful restart sends no duplicates.
     const work = new AbortController();
     const { signal } = work;
     let grace: Timer | undefined;
@@ -119,7 +119,7 @@ export class Feed {
     await this.#save(stopDeadlineMs, new AbortController().signal);
   }
 
-  /** True: more lines wait. */
+  /** Returns true if more lines are pending. */
   async #pass(signal: AbortSignal): Promise<boolean> {
     const { sink, logs, clock, open } = this.#options;
     const due = this.#positions.due(await logs.list(), sink.applications, clock.now());
@@ -150,7 +150,7 @@ export class Feed {
     return hasMore;
   }
 
-  /** True: its turn is over before its end. */
+  /** Returns true if it stopped before the end of the log. */
   async #sendLog(source: StoredLog, sender: Sender, signal: AbortSignal): Promise<boolean> {
     const { key } = source;
     let batches = 0;
@@ -172,7 +172,7 @@ export class Feed {
     return this.#options.logs.read(key, { ...this.#positions.startOf(key), signal });
   }
 
-  /** While nothing can be sent, this finds out how far behind the sink is, and which deleted logs it has missed. */
+  /** Tracks the sink's lag, and the deleted logs it misses, while sending is failing. */
   async #noteWaiting(key: string, signal: AbortSignal): Promise<void> {
     if (this.#positions.isWaiting(key)) return;
     for await (const { entries, next } of this.#read(key, signal)) {
@@ -191,7 +191,7 @@ export class Feed {
       positions.refused = { count, reason: refusal.reason, at: clock.now() };
       log.warn('sink.refused', { ...refusal });
     }
-    // Only a confirmation ends a failure, so it does not wait for its time then.
+    // Only a confirmation clears a failure, so confirm immediately after one.
     if (!positions.hasUnconfirmed || !(sender.isConfirmDue || this.#failure !== undefined)) return;
     await this.#confirm(sender, signal);
   }
@@ -239,7 +239,7 @@ export class Feed {
     this.#saved.at = clock.monotonic();
     if (text === this.#saved.text) return;
     try {
-      // After a kill, lines that were only in memory may get other positions. A store that stops saves them itself.
+      // Unflushed lines may get different positions after a crash. On shutdown, the store flushes them itself.
       if (!this.#isStopping) await logs.flush(this.#positions.takeAdvanced());
       await withDeadline(clock, deadlineMs, signal, slowDisk, () => file.write(text));
       this.#saved.text = text;
@@ -254,6 +254,6 @@ export class Feed {
 
 const slowDisk = (): Error => new Error('the disk is too slow');
 
-/** The message of a file error has a path of the host. */
+/** Prefers the error code, because file error messages contain host paths. */
 const reasonOf = (error: unknown): string =>
   errnoOf(error) === 'ENOSPC' ? 'the disk is full' : (errnoOf(error) ?? clipped(messageOf(error), 200));

@@ -1,4 +1,4 @@
-/** Waits for the first sink of the cluster. Until then the host loads none of the code that sends. */
+/** Loads the log forwarding code only once the cluster has a sink. */
 
 import type { SinkList, SinkTest } from '../../api/log-sinks/sink-protocol.ts';
 import { isNewerList } from '../../api/routes/edge-shapes.ts';
@@ -10,7 +10,7 @@ import type { SinkHost } from './host.ts';
 
 /**
  * Resolves when the signal has aborted and each sink has saved its position.
- * @param directory for the positions. Absent: this cell sends nothing
+ * @param directory where positions are stored. If undefined, this cell forwards nothing
  */
 export async function followSinks(cell: SinkHost, directory: string | undefined): Promise<void> {
   const { links, logs, log, signal } = cell;

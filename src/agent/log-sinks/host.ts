@@ -1,4 +1,4 @@
-/** What the sinks need of their cell. */
+/** The parts of a cell that sinks use. */
 import type { CellParts } from '../cell-parts.ts';
 import type { LogStore } from '../logs/log-store.ts';
 

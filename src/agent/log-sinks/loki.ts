@@ -1,4 +1,4 @@
-/** Sends lines to Loki's push API as JSON. Its answer confirms them. */
+/** Sends lines to Loki's push API as JSON. A successful response confirms them. */
 import type { IncomingMessage } from 'node:http';
 import { quoted, statusText } from '../../api/failure-text.ts';
 import type { SinkAddress } from '../../api/log-sinks/sink-url.ts';
@@ -22,11 +22,11 @@ import {
 const requestDeadlineMs = 30_000;
 /** Loki's own limit is 256 KB. */
 const textMaxBytes = 128 * 1_024;
-/** A refusal may name each line. */
+/** An error response may list every line. */
 const answerMaxBytes = 1_000_000;
 const reasonMaxChars = 8_192;
 
-/** Each container has its own streams, because Loki refuses a line that is an hour behind the newest of its stream. */
+/** Each container gets its own streams, because Loki rejects lines an hour older than the newest in their stream. */
 function labelsOf({ source, entry }: SinkLine, host: string) {
   const stream = streamOf(entry);
   if (source === undefined) return { service: 'skep', host, stream };
@@ -35,7 +35,10 @@ function labelsOf({ source, entry }: SinkLine, host: string) {
   return { application, service, index, sidecar, host, container: logKey(source), stream };
 }
 
-/** Loki takes equal lines with equal times for one. So the position gives the nanoseconds, the same at each try. */
+/**
+ * Loki deduplicates identical lines with the same timestamp, so derive the nanoseconds from the position, which is
+ * stable across retries.
+ */
 function valuesOf({ entry, position }: SinkLine): string[][] {
   return partsOf(textOf(entry).toWellFormed(), textMaxBytes).map((part, at) => {
     const nanoseconds = (position % 31_250) * 32 + (at % 32);
@@ -50,14 +53,14 @@ function bodyOf(lines: readonly SinkLine[], host: string): string {
   return JSON.stringify({ streams });
 }
 
-/** How many lines Loki has left out while it kept the others. Undefined: the answer does not say that. */
+/** Returns how many lines Loki dropped from a partially accepted request, or undefined for other errors. */
 function refusedIn(text: string): number | undefined {
   if (!/total ignored: \d|timestamp too (old|new)|max entry size/i.test(text)) return undefined;
   const counts = [...text.matchAll(/total ignored: (\d+)|(\d+) errors like/g)];
   return counts.reduce((sum, [, ignored, alike]) => sum + Number(ignored ?? alike), 0) || 1;
 }
 
-/** Loki names all labels of a stream before its reason, and Skep quotes only the start of an answer. */
+/** Shortens the label list that Loki puts before its reason, because Skep quotes only the start of a response. */
 const withoutLabels = (text: string): string =>
   text.slice(0, reasonMaxChars).replace(/\{(?:\w+=\\?"[^"]*"(?:, )?)+\}/g, (labels) => {
     const service = /\bservice=\\?"[^"]*"/.exec(labels)?.[0];
@@ -67,13 +70,13 @@ const withoutLabels = (text: string): string =>
 interface Options extends SinkAddress {
   readonly trust: Trust;
   readonly tenant: string | undefined;
-  /** What no message may show. */
+  /** Values to mask in error messages. */
   readonly secrets: readonly string[];
   readonly cellId: string;
   readonly clock: Clock;
 }
 
-/** Loki has not taken all lines of a request, and would not at another try. */
+/** Loki rejected some or all lines of a request, and a retry would not help. */
 interface Rejection {
   readonly status: number;
   readonly text: string;
@@ -89,7 +92,7 @@ export class LokiSender implements Sender {
     this.#client = new HttpClient(options.trust);
   }
 
-  /** A request that is rejected as a whole is halved, until only the lines at fault are left. */
+  /** Bisects a fully rejected request to isolate the offending lines. */
   async send(lines: readonly SinkLine[], signal: AbortSignal): Promise<Refusal | undefined> {
     const { secrets } = this.#options;
     const parts = [lines];
@@ -121,7 +124,9 @@ export class LokiSender implements Sender {
     this.#client.close();
   }
 
-  /** Throws when a harmless line is rejected too. Then a setting is wrong, and the lines must wait. */
+  /**
+   * Throws if even a harmless line is rejected. That indicates a misconfiguration, so the lines must be retried later.
+   */
   async #probe({ status }: Rejection, signal: AbortSignal): Promise<void> {
     const { clock, secrets } = this.#options;
     const text = `a request failed with status ${status}, so Skep is sending logs in smaller batches`;
@@ -140,7 +145,7 @@ export class LokiSender implements Sender {
       if (status === 200 && headers['content-type']?.startsWith('text/html')) {
         throw new SinkError("the URL returned a web page, so it is not Loki's push API");
       }
-      // With 260 Loki says that it has thrown the lines away.
+      // Not every 2xx is a success: Loki returns 260 when it discards the lines.
       if (status >= 200 && status <= 204) return undefined;
       if ([400, 413, 422].includes(status)) return { status, text };
       throw new SinkError(

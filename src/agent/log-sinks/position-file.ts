@@ -1,16 +1,18 @@
-/** The file in which a cell saves how far a sink has got. */
+/** The file that stores a sink's progress on a cell. */
 import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeDurably } from '../../base/durable.ts';
 import { unlessMissing } from '../logs/log-files.ts';
 
 export interface PositionFile {
-  /** Undefined: there is none. */
+  /** Returns undefined if the file does not exist. */
   read(): Promise<string | undefined>;
   write(text: string): Promise<void>;
 }
 
-/** A restore can bring a removed sink back, and a server with an old copy may not list a new one. */
+/**
+ * Files of unlisted sinks are kept this long: a restore can bring a sink back, and a stale server may omit a new one.
+ */
 const keptMs = 30 * 86_400_000;
 
 export function positionFile(directory: string, id: string): PositionFile {
@@ -24,7 +26,7 @@ export function positionFile(directory: string, id: string): PositionFile {
   };
 }
 
-/** Removes the files of sinks that are long gone. A file that stays does no harm, so it never throws. */
+/** Removes the files of long-deleted sinks. Never throws, since leftovers are harmless. */
 export async function removeOldFiles(directory: string, sinks: readonly { id: string }[], now: number) {
   const removeIfOld = async (path: string): Promise<void> => {
     if (now - (await stat(path)).mtimeMs > keptMs) await rm(path);

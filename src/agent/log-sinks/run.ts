@@ -1,4 +1,4 @@
-/** Keeps one feed running for each sink, and reports how far each has got. */
+/** Runs one feed per sink and reports their progress. */
 import type { CellSink, SinkList } from '../../api/log-sinks/sink-protocol.ts';
 import { toNextBeat, wakeableSleep } from '../../base/clock.ts';
 import type { LogStore } from '../logs/log-store.ts';
@@ -11,7 +11,7 @@ type Host = SinkHost & { readonly logs: LogStore };
 
 interface Running {
   readonly sink: CellSink;
-  /** After a restore, a version can mean another target. */
+  /** After a restore, the same version can refer to a different target. */
   readonly epoch: number;
   readonly feed: Feed;
   readonly stop: AbortController;

@@ -3,20 +3,20 @@ import type { LogEntry } from '../logs/core/log-entry.ts';
 import type { LogSource } from '../logs/core/stored-log.ts';
 
 export interface SinkLine {
-  /** Absent: the line is about the whole cell. */
+  /** Undefined for a line about the cell as a whole. */
   readonly source?: LogSource;
   readonly entry: LogEntry;
-  /** Its place in its log. */
+  /** The line's position in its log. */
   readonly position: number;
 }
 
-/** Lines that the target will never take. */
+/** Lines that the target rejected permanently. */
 export interface Refusal {
   readonly count: number;
   readonly reason: string;
 }
 
-/** Its calls take turns. Each has a deadline, and throws a `SinkError` or the reason of its signal. */
+/** Calls must not overlap. Each has a deadline, and throws a `SinkError` or its signal's abort reason. */
 export interface Sender {
   /** The lines count as delivered only after `confirm`. */
   send(lines: readonly SinkLine[], signal: AbortSignal): Promise<Refusal | undefined>;
@@ -27,9 +27,9 @@ export interface Sender {
   close(): void;
 }
 
-/** Viewers may read its message. */
+/** The message is visible to viewers. */
 export class SinkError extends Error {
-  /** The target has asked for this pause. */
+  /** The retry delay requested by the target. */
   readonly retryAfterMs: number | undefined;
 
   constructor(message: string, retryAfterMs?: number) {
@@ -43,7 +43,7 @@ export const ownLine = (at: number, text: string): SinkLine => ({
   position: 0,
 });
 
-/** Gaps and other words of Skep have a stream of their own, so no container can write them. */
+/** Gaps and other Skep messages use a separate stream, so containers cannot forge them. */
 export const streamOf = (entry: LogEntry): string => (entry.kind === 'line' ? entry.stream : 'skep');
 
 export function textOf(entry: LogEntry): string {

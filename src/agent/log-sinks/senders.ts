@@ -1,4 +1,4 @@
-/** Opens the sender that the URL of a sink asks for, and tests a target. */
+/** Creates the sender for a sink's URL, and tests targets. */
 import { networkText } from '../../api/failure-text.ts';
 import type { SinkTarget, SinkTest } from '../../api/log-sinks/sink-protocol.ts';
 import { parseSinkUrl } from '../../api/log-sinks/sink-url.ts';

@@ -1,6 +1,7 @@
 /**
- * Sends RFC 5424 messages with octet counting, over TCP or TLS. Syslog confirms nothing, and a write only fills a
- * buffer. So the sender ends each connection after a window: a receiver that then closes its side has read all of it.
+ * Sends RFC 5424 messages with octet counting over TCP or TLS. Syslog has no acknowledgements, and a write only fills a
+ * buffer. The sender therefore ends each connection after a window: if the receiver then closes its side, it has read
+ * everything.
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -13,13 +14,16 @@ import { partsOf, type Sender, SinkError, type SinkLine, streamOf, textOf } from
 export const windowMs = 30_000;
 /** A slow receiver must be able to read a whole window within the deadline. */
 export const windowBytes = 1_000_000;
-/** A proxy that closes an idle connection would cause a repetition. */
+/** Close idle connections before a proxy does, which would cause duplicates. */
 export const idleMs = 5_000;
 const connectDeadlineMs = 10_000;
 const readDeadlineMs = 60_000;
-/** A receiver that stops while lines travel must be seen to close first, or its close would pass for a confirmation. */
+/** Delay before closing, so that a receiver that is shutting down closes first and is not mistaken for confirming. */
 const settleMs = 200;
-/** With its head a message stays below rsyslog's 8096 bytes. rsyslog would read the rest as a message of its own. */
+/**
+ * Keeps a message with its header below rsyslog's 8096-byte limit. rsyslog would treat the excess as a separate
+ * message.
+ */
 export const textMaxBytes = 7_600;
 
 const severities: Readonly<Record<string, number>> = { stdout: 6, stderr: 3, skep: 4 };
@@ -27,7 +31,7 @@ const userFacility = 8;
 
 const field = (text: string, max: number): string => text.replace(/[^!-~]/g, '_').slice(0, max) || '-';
 
-/** As rsyslog writes them. A relay may pass the message on with a newline as its end. */
+/** Escapes control characters as rsyslog does, because a relay may use newline framing. */
 const withoutControls = (text: string): string =>
   text.replace(/[^\P{Cc}\t]/gu, (char) => `#${char.charCodeAt(0).toString(8).padStart(3, '0')}`);
 
@@ -115,7 +119,7 @@ export class SyslogSender implements Sender {
 
   async #connect(signal: AbortSignal): Promise<Connection> {
     const { host, port, isTls, trust, clock } = this.#options;
-    // No proxy: its close would pass for the confirmation of the receiver.
+    // Bypass any proxy, whose close would be mistaken for the receiver's confirmation.
     const socket = isTls ? connectTls({ ...tlsOptionsFor(host, trust), port }) : connect({ host, port });
     const connection = { socket, openedAt: clock.monotonic(), ended: endOf(socket), bytes: 0, sentAt: 0 };
     this.#connection = connection;

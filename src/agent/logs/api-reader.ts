@@ -1,14 +1,14 @@
 /**
- * Follows a log through the engine's API: for Podman, for other drivers than json-file, and when the agent may not read
- * the files. The API has no positions. So the place is a line: its time, its checksum, and how often it has come.
+ * Follows a log through the engine's API. Used for Podman, for drivers other than json-file, and when the agent cannot
+ * read the files. The API has no offsets, so a position is a line's timestamp, checksum and occurrence count.
  */
 import { crc32 } from 'node:zlib';
 import type { LogLine, Runtime } from '../runtime.ts';
 import type { LineFeed } from './line-feed.ts';
 
-/** The times of the two streams are not in order, and Podman takes only whole seconds. */
+/** Timestamps are not ordered across stdout and stderr, and Podman accepts only whole seconds. */
 const overlapMs = 2_000;
-/** A container would have to write more different lines with one time to confuse the count. */
+/** Occurrence counts are only wrong if a container writes more distinct lines than this with one timestamp. */
 const countedMax = 20_000;
 
 export interface ApiOptions {
@@ -21,7 +21,7 @@ export interface ApiOptions {
   onLine(): Promise<void> | undefined;
 }
 
-/** Names each line by what it is, so that another read gives it the same name. */
+/** Derives an ID from each line's timestamp and content, so that rereading yields the same IDs. */
 function lineNamer(): (line: LogLine) => string {
   const counts = new Map<string, number>();
   return ({ at, stream, text }) => {
@@ -41,12 +41,12 @@ function forgetBefore(counts: Map<string, number>, at: number): void {
   }
 }
 
-/** Reads from the place of the feed until the engine ends the log, or the signal aborts. */
+/** Reads from the feed's position until the log ends or the signal aborts. */
 export async function readThroughApi(options: ApiOptions): Promise<void> {
   const { runtime, containerId, feed, follow, signal } = options;
   feed.rewind();
   const { place, lastAt } = feed;
-  // A place in a file is of no use here.
+  // A file position is meaningless to the API, so fall back to the last timestamp.
   const placeAt = /^\d+:/.test(place) ? Number.parseInt(place, 10) : lastAt;
   const since = place === '' ? undefined : Math.max(0, placeAt - overlapMs);
   const isLost = place !== '' && !(await hasLine(options, since, place));

@@ -1,4 +1,4 @@
-/** All archives of a cell. It writes what has waited long enough, and keeps them within their days and their disk space. */
+/** Manages a cell's log archives: flushes pending entries and enforces the retention period and disk budget. */
 import { mkdir, readdir, rmdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
@@ -21,16 +21,16 @@ import { noteDeleted } from './deleted-logs.ts';
 import { LogArchive } from './log-archive.ts';
 import { LossMarks } from './loss-marks.ts';
 
-/** Each takes about a kilobyte of the agent's memory. */
+/** Each log uses about 1 KB of agent memory. */
 export const logsMax = 5_000;
 const flushEveryMs = 60_000;
 const retryMs = 10_000;
-/** Also the time after the start, in which a host sets its clock. */
+/** Also delays the first expiry after startup, giving the host time to set its clock. */
 const expireEveryMs = 600_000;
-/** What may wait in memory for a disk that takes nothing. */
+/** Limit on the text buffered in memory while disk writes fail. */
 const waitingCharsMax = 8 * 2 ** 20;
 
-/** An agent that stops still writes what it has. */
+/** Never aborts, so pending entries are still written during shutdown. */
 const { signal: unaborted } = new AbortController();
 
 export interface LogSettings {
@@ -43,7 +43,7 @@ export interface ArchivesOptions {
   readonly clock: Clock;
   readonly log: Log;
   settings(): LogSettings;
-  /** Its container still exists. Without the archive, the cell would read that log again. */
+  /** True if the archive's container still exists. Deleting the archive would make the cell collect that log again. */
   isInUse(archive: LogArchive): boolean;
   onTrouble(): void;
 }
@@ -53,9 +53,9 @@ export class Archives {
   troubles: readonly HostProblem[] = [];
   readonly marks: LossMarks;
   readonly #options: ArchivesOptions;
-  /** Archives with entries in memory, and when they are written. */
+  /** Archives with buffered entries, mapped to their flush deadlines. */
   readonly #due = new Map<LogArchive, number>();
-  /** A disk that hangs must not take all threads of the agent. */
+  /** Keeps a hung disk from exhausting the agent's thread pool. */
   readonly #writes = limit(2);
   readonly #queued = new Map<LogArchive, Promise<void>>();
   #budget: Budget | undefined;
@@ -71,11 +71,11 @@ export class Archives {
     this.#trusted = trustClock(undefined, options.clock.now(), this.#expiredAt);
   }
 
-  /** Throws when it cannot list the directory. New logs would then overwrite old ones. */
+  /** Throws if the directory cannot be listed, since new logs could otherwise overwrite old ones. */
   async load(): Promise<void> {
     const { directory, clock, log } = this.#options;
     try {
-      // A full disk has no logs to load, and each write reports it.
+      // If a full disk prevents this, there are no logs to load, and later writes report the error.
       await mkdir(directory, { recursive: true, mode: 0o700 }).catch(() => undefined);
       const found = await readdir(directory, { withFileTypes: true }).catch((error: unknown) => {
         if (errnoOf(error) !== 'ENOENT') throw error;
@@ -99,7 +99,7 @@ export class Archives {
   async #loadOne(name: string): Promise<void> {
     const { directory, clock } = this.#options;
     const archive = await LogArchive.load(directory, name, clock.now());
-    // On a full disk, a log may have got only its directory.
+    // A full disk can leave an empty log directory behind.
     if (archive.bytes === 0) await rmdir(join(directory, name));
     else this.all.set(name, archive);
   }
@@ -113,14 +113,14 @@ export class Archives {
     return archive;
   }
 
-  /** It is written within this time. */
+  /** Schedules a flush within `ms`. */
   flushSoon(archive: LogArchive, ms = flushEveryMs): void {
     if (!archive.isUnsaved) return;
     const at = this.#options.clock.monotonic() + ms;
     if (at < (this.#due.get(archive) ?? Infinity)) this.#due.set(archive, at);
   }
 
-  /** After an error it tries again by itself. */
+  /** A failed flush is retried automatically. */
   flush(archive: LogArchive): Promise<void> {
     const queued = this.#queued.get(archive) ?? this.#flush(archive);
     this.#queued.set(archive, queued);
@@ -139,7 +139,7 @@ export class Archives {
       this.flushSoon(archive, retryMs);
       this.#report(error);
       void this.#trim();
-      // The engine soon has them no more.
+      // The engine will soon delete an ended container's lines, so record the potential loss.
       const unsaved = archive.isEnded ? archive.unsaved : undefined;
       if (unsaved !== undefined) await this.marks.set(unsaved.from);
       throw error;
@@ -151,7 +151,7 @@ export class Archives {
     if (this.#writtenChars >= 2 ** 20) await this.#trim();
   }
 
-  /** Call it on each beat. It never throws. */
+  /** Runs due flushes and retention. Call on every tick. Never throws. */
   async look(): Promise<void> {
     const now = this.#options.clock.monotonic();
     for (const [archive, at] of this.#due) if (at <= now) await this.flush(archive).catch(() => undefined);

@@ -17,7 +17,7 @@ const filesOf = ({ directory }: LogWorld, key: string): string[] =>
 const noise = (kib: number): string[] =>
   Array.from({ length: kib / 4 }, () => `${randomBytes(4_096).toString('base64')}\n`);
 
-test('a reader gets the lines that only the engine has, and continues at its position after a restart', async () => {
+test('a read includes lines not yet collected, and resumes from its position after a restart', async () => {
   const world = new LogWorld();
   const web = world.run('a');
   web.write(lines(0, 3));
@@ -43,7 +43,7 @@ test('lines reach the disk without a reader', async () => {
   await expect.poll(stored).toBe(2);
 });
 
-test('small blocks are joined when their file is closed, and keep their positions', async () => {
+test('merges small blocks when a file is closed, preserving positions', async () => {
   const world = new LogWorld();
   const web = world.run('a');
   for (let at = 0; at < 12; at++) {
@@ -55,7 +55,7 @@ test('small blocks are joined when their file is closed, and keep their position
   expect((await world.read('a', 10)).entries.map(textOf)).toEqual(numbers(10, 12));
 });
 
-test('a damaged block of a closed file is a gap, and the blocks after it are read', async () => {
+test('reports a gap for a damaged block in a closed file, and reads the blocks after it', async () => {
   const world = new LogWorld();
   const web = world.run('a');
   for (let at = 0; at < 3; at++) {
@@ -71,7 +71,7 @@ test('a damaged block of a closed file is a gap, and the blocks after it are rea
   }
 });
 
-test('a container that writes without end pushes out only its own lines', async () => {
+test('a noisy container evicts only its own lines', async () => {
   const world = new LogWorld();
   const { blocks, bsize } = statfsSync(world.root);
   world.settings = { logDays: 14, logDiskPercent: (100 * 5 * 2 ** 20) / (blocks * bsize) };
@@ -87,7 +87,7 @@ test('a container that writes without end pushes out only its own lines', async 
   expect((await world.logs.list()).flatMap((one) => (one.deletedBefore ? one.key : []))).toEqual(['loud']);
 });
 
-test('the cell remembers whose log the share has deleted whole', async () => {
+test('records which logs were deleted entirely to stay within the disk budget', async () => {
   const world = new LogWorld();
   const old = world.run('old');
   old.write(lines(0, 2));
@@ -99,7 +99,7 @@ test('the cell remembers whose log the share has deleted whole', async () => {
   await expect.poll(() => readDeleted(world.directory)).toMatchObject([{ guid: 'web', index: 0, lastAt }]);
 });
 
-test('lines go after 14 days, and a container that still runs does not store them again', async () => {
+test('deletes lines after 14 days, and does not collect them again from a running container', async () => {
   const world = new LogWorld();
   const [ended, quiet, young] = [world.run('ended'), world.run('quiet'), world.run('young')];
   for (const one of [ended, quiet]) one.write(lines(0, 2), 'stdout', world.now() - 15 * dayMs);
@@ -134,7 +134,7 @@ test('a clock that jumps a year ahead and back deletes nothing, and a search by 
     expect(await allOf(readBlocks(world.directory, 'a', { since: at, until: at }))).toHaveLength(1);
 });
 
-test('while the store cannot write it says so, holds no removal up, and loses no line that the engine still has', async () => {
+test('reports write failures without blocking container removal or losing lines that the engine still has', async () => {
   const world = new LogWorld();
   const [stays, goes] = [world.run('a'), world.run('b')];
   await world.observe();
@@ -154,11 +154,11 @@ test('while the store cannot write it says so, holds no removal up, and loses no
   expect(world.logs.troubles).toEqual([]);
 });
 
-test('lines of a removed container that the disk did not take wait in memory, and the next agent names their loss', async () => {
+test("buffers a removed container's unwritten lines in memory, and reports them as lost after a restart", async () => {
   const world = new LogWorld();
   const web = world.run('a');
   await world.observe();
-  // It takes the name of the directory, and an empty directory is what a full disk leaves of another log.
+  // The file blocks the log's directory. The empty directory mimics what a full disk leaves of another log.
   writeFileSync(join(world.directory, 'a'), '');
   mkdirSync(join(world.directory, 'empty'));
   const from = world.now();
@@ -176,7 +176,7 @@ test('lines of a removed container that the disk did not take wait in memory, an
   expect(world.logs.lost).toEqual(lost);
 });
 
-test('lines that the disk took later are not named as lost', async () => {
+test('does not report lines as lost if a later write succeeds', async () => {
   const world = new LogWorld();
   const web = world.run('a');
   await world.observe();
@@ -189,14 +189,14 @@ test('lines that the disk took later are not named as lost', async () => {
   expect(world.logs.lost).toEqual([]);
 });
 
-test('a log that cannot be read at all is late since the start of its container', async () => {
+test('reports an unreadable log as delayed since its container started', async () => {
   const world = new LogWorld();
   world.secrets = undefined;
   world.run('a').write(lines(0, 1));
   expect(await world.observe()).toMatchObject([{ key: 'a', since: 1 }]);
 });
 
-test('a log gets its application when the cell learns it later', async () => {
+test("fills in a log's application once the cell learns it", async () => {
   const world = new LogWorld();
   world.application = undefined;
   world.run('a');
@@ -206,29 +206,26 @@ test('a log gets its application when the cell learns it later', async () => {
   expect(await world.logs.list()).toMatchObject([{ application: 'shop' }]);
 });
 
-longTest(
-  'on a disk that is really full, the torn block does no harm and the lines come when there is room',
-  async () => {
-    const disk = smallDisk(16);
-    onTestFinished(() => disk.close());
-    const world = new LogWorld(join(disk.path, 'logs'));
-    const web = world.run('a');
-    web.write(lines(0, 3));
-    await world.observe();
-    disk.fill();
-    const more = noise(400);
-    web.write(more);
-    await world.observe();
-    expect(world.logs.troubles).toMatchObject([{ reason: 'ENOSPC' }]);
-    await world.restart();
-    disk.free();
-    await world.clock.advance(12_000);
-    expect((await world.texts('a')).join('\n')).toBe([...lines(0, 3), ...more].join('').trimEnd());
-    expect(world.logs.troubles).toEqual([]);
-  },
-);
+longTest('survives a torn block on a real full disk, and stores the lines once space is freed', async () => {
+  const disk = smallDisk(16);
+  onTestFinished(() => disk.close());
+  const world = new LogWorld(join(disk.path, 'logs'));
+  const web = world.run('a');
+  web.write(lines(0, 3));
+  await world.observe();
+  disk.fill();
+  const more = noise(400);
+  web.write(more);
+  await world.observe();
+  expect(world.logs.troubles).toMatchObject([{ reason: 'ENOSPC' }]);
+  await world.restart();
+  disk.free();
+  await world.clock.advance(12_000);
+  expect((await world.texts('a')).join('\n')).toBe([...lines(0, 3), ...more].join('').trimEnd());
+  expect(world.logs.troubles).toEqual([]);
+});
 
-test('a writer makes lines of bytes, hides a secret that two writes split, and a second one continues its log', async () => {
+test('a writer splits bytes into lines and masks secrets across writes, and a second writer appends to its log', async () => {
   const world = new LogWorld();
   world.secrets = [{ name: 'db', text: 'hünter2' }];
   const source = logSource({ instanceGuid: 'a' });
@@ -249,7 +246,7 @@ test('a sidecar has a log of its own', async () => {
   expect(await world.logs.list()).toMatchObject([{ key: 'a.proxy', instanceGuid: 'a', sidecar: 'proxy' }]);
 });
 
-test('the stream of a container with a rate limit shows what is stored, and ends with the container', async () => {
+test("streams a rate-limited container's log from the store until the container exits", async () => {
   const world = new LogWorld();
   const web = world.run('a', {}, { logLimit: { lines: 2 } });
   web.write(lines(0, 50));

@@ -1,4 +1,4 @@
-/** The logs of a cell: it has a collector for each container, and answers those who read. */
+/** A cell's log store. Runs one collector per container and serves reads. */
 import { type Clock, pause, toNextBeat, wakeableSleep, within } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
@@ -32,9 +32,9 @@ export interface CellLogsOptions {
   readonly log: Log;
   readonly signal: AbortSignal;
   settings(): LogSettings;
-  /** For containers whose labels do not say it. */
+  /** Looks up the application of a container that has no label for it. */
   applicationOf(identity: ContainerIdentity): string | undefined;
-  /** `troubles` has changed. */
+  /** Called when `troubles` changes. */
   onTrouble(): void;
 }
 
@@ -44,15 +44,15 @@ export class CellLogs implements LogStore {
   readonly #options: CellLogsOptions;
   readonly #archives: Archives;
   readonly #collecting: CollectorOptions;
-  /** By the key of their log. */
+  /** Indexed by log key. */
   readonly #collectors = new Map<string, Collector>();
-  /** Containers that the engine has, and whose log is stored to its end. */
+  /** Containers that still exist and whose logs are fully stored. */
   readonly #stored = new Set<string>();
   readonly #written = new Map<LogArchive, number>();
   readonly #loaded: Promise<void>;
   readonly #rest;
   #hasListed = false;
-  /** When the connection to the engine broke. Undefined: it has answered since. */
+  /** When the engine connection was lost. Undefined once the engine responds again. */
   #engineLostAt: number | undefined;
 
   constructor(options: CellLogsOptions) {
@@ -88,7 +88,7 @@ export class CellLogs implements LogStore {
     return this.#archives.all.get(key)?.unsaved;
   }
 
-  /** Takes in the list of all containers. */
+  /** Reconciles the collectors with the full container list. */
   observe(containers: readonly Container[]): void {
     this.#later(async () => {
       const ids = new Set(containers.map(({ id }) => id));
@@ -102,14 +102,14 @@ export class CellLogs implements LogStore {
       this.#markRestart();
       this.#hasListed = true;
       const { runtime, signal } = this.#options;
-      // The list may be older than a container.
+      // The list may predate a new container, so confirm that it is gone.
       for (const collector of [...this.#collectors.values()].filter((one) => !ids.has(one.container.id)))
         if ((await runtime.inspect(collector.container.id, { signal })) === undefined)
           void collector.vanish();
     });
   }
 
-  /** The engine has ended the connection for its events, as it does when it stops. */
+  /** Called when the engine closes its event stream, as it does on shutdown. */
   engineLost(): void {
     this.#engineLostAt ??= this.#options.clock.now();
   }
@@ -135,7 +135,7 @@ export class CellLogs implements LogStore {
       await collector?.lose();
       await collector?.settled();
     };
-    // The files stay open, so a collector that is late reads them after the removal.
+    // The files stay open, so a slow collector can still read them after the removal.
     await this.#briefly(store());
   }
 
@@ -154,14 +154,15 @@ export class CellLogs implements LogStore {
     const archive = this.#archives.all.get(key);
     if (archive === undefined) return;
     const collector = this.#collectors.get(key);
-    // No engine has the lines of a writer. A reader gets no position that a killed agent would lose.
+    // The engine has no copy of a writer's lines. Flush first, so that readers only get positions that survive an agent
+    // crash.
     if (archive.containerId === undefined && archive.isUnsaved)
       await this.#briefly(this.#archives.flush(archive));
     else if (collector?.hasNews === true) await this.#briefly(collector.catchUp());
     yield* readArchive(this.directory, archive, options);
   }
 
-  /** How far the log of a container goes now. `obstacle`: why its newest lines cannot be read. */
+  /** Returns the current end of a container's log. `obstacle` explains why its newest lines cannot be read. */
   async stateOf(key: string, containerId: string) {
     const collector = this.#collectors.get(key);
     if (collector?.hasNews === true) await this.#briefly(collector.catchUp());
@@ -192,7 +193,7 @@ export class CellLogs implements LogStore {
     }));
   }
 
-  /** @param hide default: it hides the secrets of the instance or task of the source */
+  /** @param hide defaults to masking the secrets of the source's instance or task */
   writer(source: LogSource, hide: Hide = this.#options.secrets.hider(source.instanceGuid)): LogWriter {
     const count = (archive: LogArchive, change: number): number => {
       const writers = (this.#written.get(archive) ?? 0) + change;
@@ -269,7 +270,10 @@ export class CellLogs implements LogStore {
     this.#stored.add(container.id);
   }
 
-  /** Undefined: the log still belongs to the container before, which had the same instance guid. */
+  /**
+   * Returns the container's collector, or undefined while a previous container with the same instance GUID still owns
+   * the log.
+   */
   #collect({ id, identity }: Collected): Collector | undefined {
     const labelled = sourceOf(identity);
     const source = {
@@ -278,7 +282,7 @@ export class CellLogs implements LogStore {
     };
     const before = this.#collectors.get(logKey(source));
     if (before?.isDone === false && before.container.id !== id) return undefined;
-    // A server may have named the application only now.
+    // Also updates the application, which a server may have only just reported.
     const archive = this.#archives.of(source);
     if (before?.isDone === false) return before;
     this.#stored.delete(id);
@@ -289,7 +293,10 @@ export class CellLogs implements LogStore {
     return collector;
   }
 
-  /** Containers run on while the engine restarts. It loses up to a megabyte of what they had just written. */
+  /**
+   * Records a gap after an engine restart. Containers keep running, but the engine loses up to 1 MB of their recent
+   * output.
+   */
   #markRestart(): void {
     if (this.#engineLostAt === undefined) return;
     const gap = gapOf('engine', this.#engineLostAt - beatMs, this.#options.clock.now());
@@ -305,7 +312,7 @@ export class CellLogs implements LogStore {
     }
   }
 
-  /** Their containers or writers have gone while no agent ran. */
+  /** Ends the logs whose containers or writers disappeared while the agent was down. */
   #endOrphans(): void {
     for (const archive of this.#archives.all.values()) {
       if (archive.isEnded || this.#collectors.has(archive.key) || this.#written.has(archive)) continue;

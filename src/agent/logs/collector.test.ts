@@ -26,7 +26,7 @@ describe("Docker's files", () => {
     },
   );
 
-  test('what the engine deletes while the agent is away is a gap, from the last line to the next', async () => {
+  test('records a gap between the surrounding lines if the engine rotates lines away while the agent is down', async () => {
     const world = new LogWorld();
     const web = world.run('a', { maxBytes: 1_000 });
     web.write(lines(0, 5), 'stdout', 1_000);
@@ -37,7 +37,7 @@ describe("Docker's files", () => {
     expect(entries.slice(6).map(textOf)).toEqual(numbers(206 - entries.length, 200));
   });
 
-  test('a container that ended before any agent saw it is stored, with a gap if its first file is gone', async () => {
+  test('stores the log of a container that exited unobserved, with a gap if its first file is gone', async () => {
     const world = new LogWorld();
     const [short, long] = [world.run('a'), world.run('b', { maxBytes: 1_000 })];
     short.write(lines(0, 3));
@@ -49,7 +49,7 @@ describe("Docker's files", () => {
     expect([first, rest]).toEqual(['[gap rotated]', numbers(200 - rest.length, 200)]);
   });
 
-  test('with max-file 1 each truncation is a gap, also when the file has grown as long again', async () => {
+  test('with max-file 1, records a gap for each truncation, even if the file has regrown to its old size', async () => {
     const world = new LogWorld();
     const web = world.run('a', { maxBytes: 800, maxFiles: 1 });
     web.write(lines(10, 13));
@@ -62,7 +62,7 @@ describe("Docker's files", () => {
   });
 
   test.each([true, false])(
-    'a container that somebody else removes ends with a gap. Agent away: %s',
+    'ends the log with a gap if the container is removed externally (agent down: %s)',
     async (isAway) => {
       const world = new LogWorld();
       const web = world.run('a');
@@ -78,7 +78,7 @@ describe("Docker's files", () => {
     },
   );
 
-  test('a record that the engine is still writing waits, and a torn one is a gap', async () => {
+  test('waits for a partially written record, and records a gap for a torn one', async () => {
     const world = new LogWorld();
     const web = world.run('a');
     web.write(lines(0, 1));
@@ -92,7 +92,7 @@ describe("Docker's files", () => {
     expect(await world.texts('a')).toEqual(['line 0', '[gap damaged]', 'line 1', 'line 2']);
   });
 
-  test('a compressed file that is cut off is read as far as it goes, and then is a gap', async () => {
+  test('reads what remains of a truncated compressed file, then records a gap', async () => {
     const world = new LogWorld();
     const web = world.run('a', { maxBytes: 700_000, compress: true });
     web.write(lines(0, 9_000));
@@ -105,7 +105,7 @@ describe("Docker's files", () => {
     expect(stored).toEqual(numbers(0, stored.length));
   });
 
-  test('a file without one whole record is a gap when its container has ended', async () => {
+  test("records a gap if an exited container's file has no complete record", async () => {
     const world = new LogWorld();
     const web = world.run('a');
     appendFileSync(web.path, '{"log":"half');
@@ -113,7 +113,7 @@ describe("Docker's files", () => {
     expect(await world.texts('a')).toEqual(['[gap damaged]']);
   });
 
-  test('a file of the engine that lost its end in a power cut repeats no line', async () => {
+  test("does not duplicate lines when a power failure truncates the engine's file", async () => {
     const world = new LogWorld();
     const web = world.run('a');
     web.write(lines(0, 9), 'stdout', 1_000);
@@ -125,7 +125,7 @@ describe("Docker's files", () => {
     expect(await world.texts('a')).toEqual([...numbers(0, 9), '[gap damaged]', 'later']);
   });
 
-  test('bytes that are no text, and text that looks like a mark, stay one line each', async () => {
+  test('stores binary data and text that resembles a gap marker as ordinary lines', async () => {
     const world = new LogWorld();
     const web = world.run('a');
     web.write(['\u0000\u001b[2J\ud800\r\n', '\n', '5 ! rotated 1\n']);
@@ -139,7 +139,7 @@ describe("Docker's files", () => {
   });
 });
 
-test('a restart of the engine is a gap in each log that was being written then', async () => {
+test('records a gap in each active log when the engine restarts', async () => {
   const world = new LogWorld();
   const [busy, quiet] = [world.run('a'), world.run('b')];
   quiet.write(lines(0, 1), 'stdout', world.now() - 60_000);
@@ -152,7 +152,7 @@ test('a restart of the engine is a gap in each log that was being written then',
 });
 
 describe('secrets', () => {
-  test('a line of 3 MB is whole and hides a value wherever it is split, also across a restart', async () => {
+  test('keeps a 3 MB line intact and masks secrets at any split point, even across a restart', async () => {
     const world = new LogWorld();
     const secret = 'hunter2-'.repeat(40);
     world.secrets = [{ name: 'db', text: secret }];
@@ -179,7 +179,7 @@ describe('secrets', () => {
     expect(Math.max(...pieces.map((piece) => Buffer.byteLength(piece)))).toBe(61_440);
   });
 
-  test('each line of a value of several lines is hidden', async () => {
+  test('masks each line of a multiline secret', async () => {
     const world = new LogWorld();
     world.secrets = [{ name: 'key', text: 'first-half-of-it\nsecond-half-of-it\n' }];
     world.run('a').write(['key: first-half-of-it\n', 'second-half-of-it.\n']);
@@ -187,7 +187,7 @@ describe('secrets', () => {
     expect(await world.texts('a')).toEqual(['key: [secret key]', '[secret key].']);
   });
 
-  test('a key that a program wraps over lines is hidden, but not the beginning of a URL', async () => {
+  test('masks a key wrapped across lines, but not a bare URL scheme', async () => {
     const world = new LogWorld();
     const key = 'q8Zr1LmW5vXc3TbN7kPd9HsJ2fGy6AeU';
     world.secrets = [
@@ -205,7 +205,7 @@ describe('secrets', () => {
     ]);
   });
 
-  test('without the values nothing is stored: the lines wait for them, or become a gap with their container', async () => {
+  test('stores nothing until the secrets are available, and records a gap if the container is removed first', async () => {
     const world = new LogWorld();
     world.secrets = undefined;
     const [stays, goes] = [world.run('a'), world.run('b')];
@@ -222,8 +222,8 @@ describe('secrets', () => {
   });
 });
 
-describe('the API of the engine', () => {
-  test('equal lines with one time come once each, however often the connection ends', async () => {
+describe('engine API', () => {
+  test('stores identical lines with the same timestamp exactly once each across reconnects', async () => {
     const world = new LogWorld();
     const web = world.run('a', { isHidden: true });
     web.write(['same\n', 'same\n'], 'stdout', 5_000);
@@ -235,7 +235,7 @@ describe('the API of the engine', () => {
     expect(await world.texts('a')).toEqual(['same', 'same', 'same', 'other', 'last']);
   });
 
-  test('a gap is marked when the engine has the last stored line no more', async () => {
+  test('records a gap if the engine no longer has the last stored line', async () => {
     const world = new LogWorld();
     const web = world.run('a', { isHidden: true });
     web.write(['old\n'], 'stdout', 5_000);
@@ -247,7 +247,7 @@ describe('the API of the engine', () => {
   });
 });
 
-test('[diego 335] a rate limit drops the rest of each second and says so once, also across a restart', async () => {
+test('[diego 335] a rate limit drops the rest of each second and reports it once, even across a restart', async () => {
   const world = new LogWorld();
   const web = world.run('a', {}, { logLimit: { lines: 3, bytes: 30 } });
   web.write(lines(0, 2), 'stdout', 1_100);
@@ -269,7 +269,7 @@ test.each([
   ['cut off', (file: Buffer, at: number) => file.subarray(0, at)],
   ['zeroed', (file: Buffer, at: number) => file.fill(0, at, Math.min(file.length, at + 90))],
   ['flipped', (file: Buffer, at: number) => file.fill((file[at] ?? 0) ^ 4, at, at + 1)],
-])('a stored file that a power cut left %s gets its lines again, at the same positions', async (_, tear) => {
+])('restores the lines of a file left %s by a power failure, at the same positions', async (_, tear) => {
   const world = new LogWorld();
   const web = world.run('a');
   for (let from = 0; from < 40; from += 10) {

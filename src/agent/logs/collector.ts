@@ -13,10 +13,10 @@ import { FileReader } from './file-reader.ts';
 import { LineFeed } from './line-feed.ts';
 import type { LogArchive } from './log-archive.ts';
 
-/** Few lines wait so long in the engine's file, because each block costs some bytes. */
+/** Quiet logs are read only this often, because each stored block has some overhead. */
 const readEveryMs = 60_000;
 const retry = { firstMs: 200, maxMs: 10_000 } as const;
-/** A burst has pauses, and a new container may begin with one. */
+/** How long fast polling continues. Bursts contain pauses, and a new container may start with a burst. */
 const burstMs = 2_000;
 
 export type Collected = Pick<Container, 'id' | 'identity'>;
@@ -36,7 +36,7 @@ export interface CollectorOptions {
 export class Collector {
   readonly container: Collected;
   readonly archive: LogArchive;
-  /** It has stored all that it will get. */
+  /** True once there is nothing more to collect. */
   isDone = false;
   /** Why the newest lines are not stored. */
   obstacle: { readonly gap: GapReason; readonly reason: string } | undefined;
@@ -71,7 +71,7 @@ export class Collector {
     archive.cursor = () => feed.cursor;
   }
 
-  /** Call it on each beat. True: the log grows fast, so call it again soon. */
+  /** Call on every tick. Returns true if the log is growing fast and should be polled again soon. */
   look(): boolean {
     const now = this.#options.clock.monotonic();
     const waitedMs = now - this.#triedAt;
@@ -91,7 +91,7 @@ export class Collector {
     return now - this.#burstAt < burstMs;
   }
 
-  /** Takes all that the engine has now. It never throws: see `obstacle`. */
+  /** Collects everything the engine currently has. Never throws; failures are recorded in `obstacle`. */
   catchUp(): Promise<void> {
     if (this.isDone) return Promise.resolve();
     if (this.#running !== undefined) {
@@ -107,13 +107,13 @@ export class Collector {
     return this.#running;
   }
 
-  /** The time up to which its lines are in files. */
+  /** The timestamp up to which lines have been written to disk. */
   get storedUntil(): number {
     const { stored, storedUntil } = this.archive;
     return stored === 0 ? Math.min(this.#createdAt, storedUntil) : storedUntil;
   }
 
-  /** The engine may have more. After a failure readers do not make it ask sooner than `look` does. */
+  /** True if the engine may have new lines. False after a failure, so readers cannot bypass the retry backoff. */
   get hasNews(): boolean {
     const reader = this.#reader;
     if (this.#running !== undefined) return !this.isDone;
@@ -122,18 +122,20 @@ export class Collector {
     return reader === 'api' ? this.#following === undefined : this.#unread(reader) > 0;
   }
 
-  /** Resolves when the work that has begun is over, with its sync. */
+  /** Resolves when the collection in progress has finished, including its sync. */
   async settled(): Promise<void> {
     await this.#running;
   }
 
-  /** The container has ended. Reads to the end, and syncs. */
+  /** Called when the container exits. Reads the rest of the log and syncs it. */
   end(): Promise<void> {
     this.#hasEnded = true;
     return this.catchUp();
   }
 
-  /** The engine has the container no more, or not much longer. What cannot be read now becomes a gap. */
+  /**
+   * Called when the container is gone or about to be removed. Anything that cannot be read now is recorded as a gap.
+   */
   async lose(): Promise<void> {
     await this.end();
     if (this.isDone || this.#options.signal.aborted) return;
@@ -141,7 +143,7 @@ export class Collector {
     await this.#finish();
   }
 
-  /** Somebody else has removed the container, so the end of its log may be missing. */
+  /** Called when the container was removed externally, so the end of its log may be missing. */
   vanish(): Promise<void> {
     this.#isGone ||= !this.#hasEnded;
     return this.lose();
@@ -157,7 +159,7 @@ export class Collector {
     try {
       return reader.unread;
     } catch {
-      // The read says what is wrong.
+      // Force a read, which will report the error.
       return Infinity;
     }
   }
@@ -171,7 +173,7 @@ export class Collector {
       if (this.#reader === undefined && !(await this.#findLog(signal))) return;
       const [reader, hasEnded] = [this.#reader, this.#hasEnded];
       gap = 'secrets';
-      // An empty log needs no secrets, and gets no gap for their lack.
+      // An empty log needs no secrets, so missing secrets must not cause a gap.
       if (reader === 'api' || (await reader?.hasRecords()))
         this.#feed.hide ??= await this.#options.hiderOf(this.container, signal);
       gap = 'removed';
@@ -194,7 +196,7 @@ export class Collector {
     this.obstacle = { gap: isOfDisk ? 'disk' : gap, reason: `${what}: ${messageOf(error)}` };
   }
 
-  /** False: there is nothing to read. */
+  /** Locates the log and selects a reader. Returns false if there is nothing to read. */
   async #findLog(signal: AbortSignal): Promise<boolean> {
     const { archive, container } = this;
     const place = await this.#options.runtime.logPlace(container.id, { signal });
@@ -218,7 +220,7 @@ export class Collector {
         () => true,
         () => false,
       ));
-    // The agent that began this log may have had other rights.
+    // A previous agent with different permissions may have started this log through the API.
     const isOwnPlace = !this.#feed.place.includes(':');
     this.#reader = mayRead && isOwnPlace ? new FileReader(file, place.createdAt, this.#feed) : 'api';
     return true;
@@ -262,7 +264,7 @@ export class Collector {
     this.#following = { stop, done };
   }
 
-  /** Open files would keep a full disk full. */
+  /** Closes the reader, because open handles to deleted files would keep a full disk full. */
   async #release(): Promise<void> {
     this.#following?.stop.abort();
     await this.#following?.done;
@@ -276,7 +278,7 @@ export class Collector {
     this.archive.cursor = () => cursor;
     this.archive.isEnded = true;
     await this.#release();
-    // The store tries again.
+    // The store retries failed flushes.
     await this.#options.flush(this.archive).catch(() => undefined);
   }
 }

@@ -1,4 +1,4 @@
-/** Remembers whose logs the limits of the cell have deleted whole, so that a search can say what it lacks. */
+/** Records logs that retention limits deleted entirely, so a search can report what is missing. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -8,7 +8,7 @@ import type { StoredLog } from './core/stored-log.ts';
 const fileName = 'deleted.json';
 const rowsMax = 1_000;
 
-/** One for each index and task: the lowest and the highest time of what was deleted. */
+/** One row per instance index or task, with the time range that was deleted. */
 const rowSchema = z.object({
   kind: z.enum(['lrp', 'task']),
   guid: z.string(),
@@ -23,7 +23,7 @@ export async function readDeleted(directory: string): Promise<DeletedLog[]> {
   try {
     return z.array(rowSchema).parse(JSON.parse(await readFile(join(directory, fileName), 'utf8')));
   } catch {
-    // On most cells the limits have never deleted a log.
+    // The file usually does not exist, because no log has been deleted.
     return [];
   }
 }
@@ -40,7 +40,7 @@ export async function noteDeleted(directory: string, logs: readonly StoredLog[])
     const times = { firstAt: Math.min(firstAt, before.firstAt), lastAt: Math.max(lastAt, before.lastAt) };
     rows.set(key, { kind, guid, index, application, ...times });
   }
-  // Tasks have many names, so their rows go first.
+  // Drop task rows first, since task names are numerous.
   const kept = [...rows.values()].sort((a, b) => a.kind.localeCompare(b.kind) || b.lastAt - a.lastAt);
   await writeDurably(join(directory, fileName), JSON.stringify(kept.slice(0, rowsMax)));
 }

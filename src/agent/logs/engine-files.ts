@@ -1,6 +1,7 @@
 /**
- * Opens the files of Docker's json-file driver: `ID-json.log`, then `.1`, `.2` and so on, or `.1.gz`. The first line
- * names a file, because names rotate and inodes are used again. An open file outlives its rotation and its container.
+ * Opens the files of Docker's json-file driver: `ID-json.log`, then `.1`, `.2` and so on, or `.1.gz`. Files are
+ * identified by their first line, because names rotate and inodes are reused. An open file stays readable after
+ * rotation or container removal.
  */
 import { statSync } from 'node:fs';
 import { type FileHandle, open, readdir } from 'node:fs/promises';
@@ -8,19 +9,19 @@ import { basename, dirname } from 'node:path';
 import { crc32, createGunzip } from 'node:zlib';
 import { unlessMissing } from './log-files.ts';
 
-/** The engine writes at most 16 KiB into a record, and six bytes for one of them. */
+/** Fits any record: the engine writes at most 16 KiB per record, and escaping expands a byte to at most six. */
 export const chunkBytes = 256 * 1_024;
-/** The end of a record has its time in nanoseconds. */
+/** A record ends with its nanosecond timestamp. */
 const stampBytes = 48;
 
 export interface EngineFile {
   readonly name: string;
-  /** Up to `chunkBytes`. Undefined: the file has lost its content. Offsets never go back. */
+  /** Reads up to `chunkBytes`, or returns undefined if the content is gone. Offsets must not decrease. */
   read(offset: number): Promise<Buffer | undefined>;
   close(): Promise<void>;
 }
 
-/** It changes with each write. A look costs a few microseconds, because the kernel has it in memory. */
+/** Returns file stats that change on every write. Takes a few microseconds, because the kernel caches them. */
 export function lookAt(path: string): { readonly inode: number; readonly size: number; readonly at: number } {
   const { ino = 0, size = 0, mtimeMs = 0 } = statSync(path, { throwIfNoEntry: false }) ?? {};
   return { inode: ino, size, at: mtimeMs };
@@ -31,7 +32,7 @@ async function readAt(handle: FileHandle, offset: number, length: number): Promi
   return buffer.subarray(0, bytesRead);
 }
 
-/** Undefined: the engine has not written a whole line yet. */
+/** Returns undefined if the engine has not written a complete line yet. */
 function firstLine(start: Buffer): Buffer | undefined {
   const end = start.indexOf(10);
   if (end < 0) return start.length < chunkBytes ? undefined : start;
@@ -50,7 +51,7 @@ async function plainFile(handle: FileHandle): Promise<EngineFile | undefined> {
     async read(offset) {
       const { size } = await handle.stat();
       const chunk = await readAt(handle, offset, Math.max(0, Math.min(chunkBytes, size - offset)));
-      // With `max-file: 1` the engine empties the file and writes on.
+      // With `max-file: 1`, the engine truncates the file and keeps writing to it.
       return size >= offset && stamp.equals(await readAt(handle, stampAt, stamp.length)) ? chunk : undefined;
     },
     close: () => handle.close(),
@@ -99,8 +100,8 @@ export const closeAll = (files: readonly EngineFile[]): Promise<unknown> =>
   Promise.allSettled(files.map((file) => file.close()));
 
 /**
- * Opens the file of this name and all newer ones, oldest first. Without it, all that exist.
- * @returns also the highest number of a rotated file, and whether the file that the engine writes to is among them
+ * Opens the file identified by `known` and all newer ones, oldest first. If there is no such file, opens all of them.
+ * @returns the files, the highest rotation number, and whether the engine's current file is included
  */
 export async function openFiles(
   path: string,
@@ -114,7 +115,7 @@ export async function openFiles(
     const files: EngineFile[] = [];
     let hasNewest = false;
     try {
-      // Newest first, so a rotation that has begun shows a file twice and hides none.
+      // Go newest first, so a concurrent rotation can duplicate a file but never hide one.
       for (let n = 0; n <= rotated + 1 && (known === undefined || files[0]?.name !== known); n++) {
         const file =
           n === 0

@@ -1,4 +1,4 @@
-/** Reads the records of Docker's json-file driver from the disk, each once, and marks what the engine has deleted. */
+/** Reads each record of Docker's json-file driver from disk once, and records gaps where the engine deleted data. */
 import type { LogFile } from '../runtime.ts';
 import type { GapReason } from './core/log-entry.ts';
 import { chunkBytes, closeAll, type EngineFile, lookAt, openFiles } from './engine-files.ts';
@@ -16,7 +16,7 @@ interface EngineRecord {
 
 function parseRecord(json: string): EngineRecord | undefined {
   try {
-    // The engine leaves out an empty text.
+    // The engine omits `log` when it is empty.
     const { log = '', stream, time } = JSON.parse(json) as Record<string, unknown>;
     const at = typeof time === 'string' ? Date.parse(time) : Number.NaN;
     if (typeof log !== 'string' || Number.isNaN(at)) return undefined;
@@ -34,13 +34,13 @@ export class FileReader {
   #queue: { readonly file: EngineFile; readonly isAfterGap: boolean }[] = [];
   #name: string | undefined;
   #offset = 0;
-  /** It is marked before the next record, whose time ends it. */
+  /** A pending gap, stored before the next record, whose timestamp marks its end. */
   #gap: GapReason | undefined;
   /** After a gap, the records up to this time were stored already. */
   #storedUntil = -1;
   #lostAt = '';
   #looking: Promise<void> | undefined;
-  /** The newest file when the reader last opened files, and when it last reached the end. */
+  /** Stats of the newest file as of the last open, and as of the last read to the end. */
   #opened = unseen;
   #ended = unseen;
 
@@ -52,7 +52,7 @@ export class FileReader {
     if (offset !== undefined) [this.#name, this.#offset] = [name, Number(offset)];
   }
 
-  /** About how many bytes are new. Infinity: the file was rotated, or is not open yet. */
+  /** Approximate number of unread bytes, or Infinity if the file was rotated or is not open yet. */
   get unread(): number {
     const { inode, size, at } = lookAt(this.#log.path);
     const ended = this.#ended;
@@ -75,7 +75,7 @@ export class FileReader {
     return isSame && this.#queue.length > 0 ? Promise.resolve() : this.#look();
   }
 
-  /** Reads one chunk. False: it has reached the end. */
+  /** Reads one chunk. Returns false at the end of the log. */
   async step(hasEnded: boolean): Promise<boolean> {
     const before = lookAt(this.#log.path);
     await this.hold();
@@ -86,7 +86,7 @@ export class FileReader {
       if (chunk === undefined) return await this.#lose(first.file);
       const isFull = chunk.length === chunkBytes;
       const lines = chunk.lastIndexOf(10) + 1;
-      // The engine may be in the middle of a line, unless it has left this file.
+      // The last line may be incomplete, unless the engine has finished writing to this file.
       const isWhole = isFull ? lines === 0 : second !== undefined || hasEnded;
       this.#take(isWhole ? chunk : chunk.subarray(0, lines));
       if (!isFull && second !== undefined) await this.#queue.shift()?.file.close();
@@ -137,7 +137,7 @@ export class FileReader {
   #begin(name: string, isAfterGap: boolean): void {
     if (isAfterGap) this.#breakOff('rotated', this.#feed.isRepeating);
     [this.#name, this.#offset] = [name, 0];
-    // Until the gap is stored, a new agent must find it again.
+    // Keep the old position until the gap is stored, so a restarted agent detects it again.
     if (this.#feed.isClean && this.#gap === undefined) this.#feed.moveTo(`${name} 0`);
   }
 
@@ -147,7 +147,7 @@ export class FileReader {
     if (mayRepeat) this.#storedUntil = this.#feed.lastAt;
   }
 
-  /** The engine has emptied the file, or a power cut has taken its end, or it cannot be unpacked. */
+  /** Handles a file that was emptied by the engine, was truncated by a power failure or cannot be decompressed. */
   async #lose(file: EngineFile): Promise<boolean> {
     await this.#looking;
     this.#queue.shift();
@@ -155,7 +155,7 @@ export class FileReader {
     if (this.#queue.length === 0) await this.#look();
     const isSame = this.#queue[0]?.file.name === file.name;
     this.#breakOff(isSame || this.#log.maxFiles > 1 ? 'damaged' : 'rotated', isSame);
-    // It reads a file again from its beginning, but not one that has failed at this place before.
+    // Reread the file from the start, unless it already failed at this offset.
     const place = `${file.name} ${this.#offset}`;
     if (isSame && place === this.#lostAt) await this.#queue.shift()?.file.close();
     else if (isSame) [this.#offset, this.#lostAt] = [0, place];
@@ -198,11 +198,11 @@ export class FileReader {
     return true;
   }
 
-  /** After a power cut or a full disk, the engine writes the next record right behind a torn one. */
+  /** Recovers a record that the engine appended directly to a torn one after a power failure or full disk. */
   #salvage(line: string): EngineRecord | undefined {
     if (line.trim() === '') return undefined;
     const start = line.lastIndexOf('{"log":');
-    // When it reads a part again, the gap is stored already.
+    // On a reread, the gap has already been stored.
     if (!this.#feed.isRepeating) this.#gap ??= 'damaged';
     return start > 0 ? parseRecord(line.slice(start)) : undefined;
   }

@@ -1,6 +1,6 @@
 /**
- * Turns output into entries: joins the parts of lines, hides secrets, splits very long lines and applies rate limits.
- * It also knows where to continue after a crash: at the last place without an open line, less what it has passed on since.
+ * Turns output into entries: joins partial lines, masks secrets, splits very long lines and applies rate limits. After
+ * a crash, it resumes from the last position with no partial line and skips the entries already emitted.
  */
 import { z } from 'zod';
 import type { LogLimit } from '../../model/log-limit.ts';
@@ -10,9 +10,9 @@ import { type EntryRun, type GapReason, gapOf, type LogEntry, type StoredLine } 
 import { RateLimit } from './core/rate-limit.ts';
 import { plainRecords, prefixChars } from './plain-records.ts';
 
-/** As in Diego, and as `skep logs -f` splits them. */
+/** Maximum line length, matching Diego and `skep logs -f`. */
 export const pieceBytes = 61_440;
-/** The end of an open line waits, because a secret may begin there. */
+/** The tail of a partial line is held back, because a secret may start there. */
 const heldChars = secretMaxBytes;
 
 type Stream = StoredLine['stream'];
@@ -34,7 +34,7 @@ function parseCursor(text: string): z.infer<typeof cursorSchema> | undefined {
 }
 
 export interface FeedOptions {
-  /** A cursor of another container does not count. */
+  /** A cursor from a different container is ignored. */
   readonly containerId: string;
   readonly cursor: string;
   readonly limit?: LogLimit | undefined;
@@ -43,7 +43,7 @@ export interface FeedOptions {
 }
 
 export class LineFeed {
-  /** Nothing may be added before it is known. */
+  /** Masks secrets. Must be set before any output is added. */
   hide: Hide | undefined;
   /** The time of the last line, or 0. */
   lastAt = 0;
@@ -54,7 +54,7 @@ export class LineFeed {
     stderr: undefined,
   };
   #place = '';
-  /** Pieces of lines since that place, and how many of them were passed on before it read them again. */
+  /** Line pieces produced since `#place`, and how many had already been emitted before a reread. */
   #made = 0;
   #passed = 0;
 
@@ -66,22 +66,22 @@ export class LineFeed {
     this.#rate = options.limit && new RateLimit(options.limit, own?.[4]);
   }
 
-  /** Where its reader continues, in the reader's words. '': at the beginning. */
+  /** The resume position, in the reader's own format. Empty at the start of the log. */
   get place(): string {
     return this.#place;
   }
 
-  /** No line is open. */
+  /** True if no partial line is buffered and no reread is in progress. */
   get isClean(): boolean {
     return this.#open.stdout === undefined && this.#open.stderr === undefined && !this.isRepeating;
   }
 
-  /** The next pieces were passed on before. */
+  /** True while rereading pieces that were already emitted. */
   get isRepeating(): boolean {
     return this.#made < this.#passed;
   }
 
-  /** Counts the pieces since the place, for `moveTo`. */
+  /** Number of pieces produced since the resume position, for `moveTo`. */
   get made(): number {
     return this.#made;
   }
@@ -93,14 +93,14 @@ export class LineFeed {
     return JSON.stringify([containerId.slice(0, 12), this.#place, passed, this.lastAt, ...rate]);
   }
 
-  /** @param made what `made` was at that place, where the feed was clean */
+  /** @param made the value of `made` at that position, where the feed must have been clean */
   moveTo(place: string, made = this.#made): void {
     this.#place = place;
     this.#made -= made;
     this.#passed = Math.max(0, this.#passed - made);
   }
 
-  /** The reader begins at the place again. */
+  /** Prepares for the reader to restart from the resume position. */
   rewind(): void {
     this.#passed = Math.max(this.#made, this.#passed);
     this.#made = 0;
@@ -121,11 +121,14 @@ export class LineFeed {
     this.#open[stream] = open;
     open.text += text.slice(from);
     if (open.text.length <= 2 * heldChars) return;
-    // The line does not end here, so the beginning of a secret must stay as it is until its rest comes.
+    // The line continues, so leave a partial secret at its end untouched until the rest arrives.
     open.text = this.#pass(stream, open.at, this.#hidden(`${open.text}\0`).slice(0, -1), heldChars);
   }
 
-  /** Takes a chunk of Docker's records at once, if no line needs a change. False: it has taken nothing. */
+  /**
+   * Fast path: adds a whole chunk of Docker records if no line needs changing. Otherwise adds nothing and returns
+   * false.
+   */
   addPlain(chunk: Buffer): boolean {
     const { addRun } = this.#options;
     const run = this.isClean && this.#rate === undefined ? plainRecords(chunk) : undefined;
@@ -141,14 +144,14 @@ export class LineFeed {
     return true;
   }
 
-  /** The output has ended, so its last lines need no newline. */
+  /** Flushes unterminated lines at the end of the output. */
   endLines(): void {
     for (const stream of ['stdout', 'stderr'] as const) if (this.#open[stream]) this.add(stream, 0, '\n');
   }
 
-  /** Marks the time since the last line. What follows does not continue what was before. */
+  /** Records a gap since the last line. Later output starts a new line. */
   gap(reason: GapReason, at: number, from = at): void {
-    // An open line may end with the beginning of a secret, so it goes with the gap.
+    // Discard partial lines, which may end in part of a secret.
     this.rewind();
     this.#passed = 0;
     this.#options.add(gapOf(reason, this.lastAt || from, at));
@@ -159,10 +162,10 @@ export class LineFeed {
     return this.hide(text);
   }
 
-  /** Passes the text on in pieces. Returns the rest, which has at least `keptChars`. */
+  /** Emits the text in pieces, and returns a remainder of at least `keptChars` characters. */
   #pass(stream: Stream, at: number, text: string, keptChars: number): string {
     let rest = text;
-    // A character has three bytes at most.
+    // A UTF-16 code unit takes at most three bytes in UTF-8.
     while (rest.length * 3 > pieceBytes) {
       const { read } = new TextEncoder().encodeInto(
         rest.slice(0, pieceBytes + 1),

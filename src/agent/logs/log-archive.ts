@@ -1,6 +1,6 @@
 /**
- * Writes one log: its directory, its open file, and the entries that wait for a block. The engine's log is the
- * write-ahead log of the open file, so only closing a file needs a sync.
+ * Writes one log: its directory, open file and buffered entries. The engine's log acts as a write-ahead log for the
+ * open file, so a sync is only needed on close.
  */
 import { constants, mkdir, open, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,9 +13,9 @@ import { unlessMissing } from './log-files.ts';
 import type { UnsavedRun } from './log-store.ts';
 
 const segmentBytes = 2 * 2 ** 20;
-/** What a file or a directory takes at least. */
+/** Minimum disk usage of a file or directory. */
 const pageBytes = 4_096;
-/** A file whose blocks are smaller on average is packed again when it is closed. */
+/** A file with a smaller average block size is repacked on close. */
 const smallBlockBytes = 2_048;
 
 interface Times {
@@ -39,7 +39,7 @@ export class LogArchive {
   isEnded = false;
   /** Where the collector continues after all entries so far. */
   cursor: () => string = () => this.#cursor;
-  /** Why the last write failed. Undefined: it worked. */
+  /** The error from the last write, or undefined if it succeeded. */
   failure: unknown;
   readonly #directory: string;
   readonly #bornAt: number;
@@ -48,7 +48,7 @@ export class LogArchive {
   #times: Times | undefined;
   #stored = 0;
   #cursor = '';
-  /** Whether `log.json` says that it has ended. Undefined: there is none. */
+  /** The `isEnded` value in `log.json`, or undefined if that file does not exist. */
   #notedEnd: boolean | undefined;
   #pending: EntryRun[] = [];
   #pendingCount = 0;
@@ -62,10 +62,12 @@ export class LogArchive {
     this.#bornAt = now;
   }
 
-  /** Opening is the recovery: what is not whole goes, and the last block says where the collector continues. */
+  /**
+   * Loads and recovers an archive: discards incomplete data and restores the collector's cursor from the last block.
+   */
   static async load(directory: string, key: string, now: number): Promise<LogArchive> {
     const note = await readNote(join(directory, key));
-    // Without its note a log has no owner, until its container turns up or it is too old.
+    // Without `log.json`, a log stays ownerless until its container is found or it expires.
     const source = note?.source ?? { kind: 'task', guid: key, index: 0, instanceGuid: key };
     const archive = new LogArchive(directory, key, source, now);
     await archive.#recover(note);
@@ -103,7 +105,7 @@ export class LogArchive {
     return this.#pendingChars >= blockBytes;
   }
 
-  /** The disk does not have all of it yet. */
+  /** True if some entries or metadata have not been written to disk. */
   get isUnsaved(): boolean {
     const isNoted = this.#stored === 0 || this.#notedEnd === this.isEnded;
     return this.#pending.length > 0 || this.failure !== undefined || !isNoted;
@@ -119,7 +121,7 @@ export class LogArchive {
     return Math.max(this.#times?.to ?? 0, this.#pending.at(-1)?.lastAt ?? 0) || this.#bornAt;
   }
 
-  /** The times of its oldest file. Undefined: it has none. */
+  /** The time range of the oldest file, if any. */
   get oldest(): Times | undefined {
     return (this.#closed[0] ?? this.#open)?.times;
   }
@@ -145,7 +147,7 @@ export class LogArchive {
     this.#pendingChars += run.text.length;
   }
 
-  /** The entries from a position on that wait in memory. */
+  /** Returns the buffered entries starting at `position`. */
   pendingFrom(position: number): LogEntry[] {
     let first = this.#stored;
     return this.#pending.flatMap(({ text, count }) => {
@@ -155,7 +157,7 @@ export class LogArchive {
     });
   }
 
-  /** Gives up what waits for the disk. Only for a log that has ended, because it takes positions back. */
+  /** Replaces the buffered entries with a gap. Only safe for an ended log, because it invalidates positions. */
   shed(): Promise<void> {
     return this.#inTurn(async () => {
       const [first] = this.#pending;
@@ -165,7 +167,7 @@ export class LogArchive {
     });
   }
 
-  /** Writes what waits. The file of a log that has ended is on the disk afterwards. */
+  /** Writes the buffered entries. If the log has ended, also syncs its file to disk. */
   flush(): Promise<void> {
     return this.#inTurn(async () => {
       try {
@@ -185,7 +187,7 @@ export class LogArchive {
     return this.#inTurn(() => this.#close());
   }
 
-  /** It needs no room on the disk, unless that file is still open. */
+  /** Needs no free disk space unless the oldest file is still open. */
   deleteOldest(): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#closed.length === 0) await this.#close();
@@ -216,7 +218,7 @@ export class LogArchive {
     const head = { ...unsaved, cursor: this.cursor() };
     const block = packBlock(head, unsaved.text);
     const { first, bytes, blocks, times } = this.#open ?? { first: this.#stored, bytes: 0, blocks: 0 };
-    // Somebody may have deleted the directory to make room.
+    // The directory may have been deleted manually to free space.
     const isNew = (await mkdir(this.#pathOf(''), { recursive: true, mode: 0o700 })) !== undefined;
     if (isNew) this.#notedEnd = undefined;
     if (this.#notedEnd !== false) await this.#note(false);
@@ -227,7 +229,7 @@ export class LogArchive {
       0o600,
     );
     try {
-      // On a full disk the first write is short, and the second one says why. The next try overwrites the torn block.
+      // On a full disk, the first write is short and the second throws. The next flush overwrites the torn block.
       for (let done = 0; done < block.length; )
         done += (await file.write(block, done, block.length - done, bytes + done)).bytesWritten;
     } finally {
@@ -317,7 +319,7 @@ export class LogArchive {
   }
 }
 
-/** Undefined: it is missing or damaged. */
+/** Reads `log.json`. Returns undefined if it is missing or damaged. */
 export async function readNote(path: string): Promise<LogNote | undefined> {
   const text = await readFile(join(path, noteName), 'utf8').catch(unlessMissing);
   try {
@@ -327,7 +329,7 @@ export async function readNote(path: string): Promise<LogNote | undefined> {
   }
 }
 
-/** A file that somebody has deleted comes back empty, and readers then find a gap. */
+/** A file that was deleted externally is recreated without its content, so readers see a gap. */
 async function syncFile(path: string, bytes: number): Promise<void> {
   const file = await open(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
   try {

@@ -1,15 +1,15 @@
 /**
- * The format of a log file: a row of blocks. Each is a skippable zstd frame (the head) and a normal one with entries
- * as text. So `zstdcat` reads the file, and the heads are its index.
+ * The log file format: a sequence of blocks, each a skippable zstd frame (the header) followed by a normal frame of
+ * text entries. `zstdcat` can read the file, and the headers serve as its index.
  */
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { constants, crc32, zstdCompressSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
 
-/** A block is written when it has so much text. */
+/** A block is written once its text reaches this size. */
 export const blockBytes = 192 * 1_024;
 const magic = 0x184d2a50;
-/** Where the fields of a head begin. The checksum covers all that follows it in the head. */
+/** Byte offsets of the header fields. The checksum covers the rest of the header. */
 const field = {
   headRest: 4,
   checksum: 8,
@@ -22,26 +22,28 @@ const field = {
   to: 44,
   cursor: 52,
 };
-/** Without zstd's own checksum, which takes a fifth of a search. The head has one of the compressed bytes. */
+/** Omits zstd's own checksum, which costs a fifth of search time. The header has a checksum of the compressed bytes. */
 const zstd = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
 export interface BlockHead {
   /** The position of its first entry. */
   readonly first: number;
   readonly count: number;
-  /** How many of its entries are gaps or say that lines were dropped. */
+  /** Number of gap and dropped-line markers among the entries. */
   readonly marks: number;
-  /** The lowest and the highest time of its entries, and of the beginnings of its gaps. */
+  /** Earliest and latest timestamps, including the start times of gaps. */
   readonly from: number;
   readonly to: number;
-  /** Where the collector continues after it. Lines and cursor are one write, so a crash loses both or neither. */
+  /**
+   * Where the collector resumes after this block. Lines and cursor share one write, so a crash loses both or neither.
+   */
   readonly cursor: string;
 }
 
 export interface Block extends BlockHead {
   readonly body: Buffer;
   readonly bodySum: number;
-  /** Where it ends in its file. */
+  /** The block's end offset in its file. */
   readonly end: number;
 }
 
@@ -79,7 +81,7 @@ function blockAt(file: Buffer, at: number): Block | undefined {
   };
 }
 
-/** The blocks of a file whose heads are whole. After a damaged one it looks for the next. */
+/** Returns the blocks with intact headers, scanning past damaged ones. */
 export function blocksIn(file: Buffer): Block[] {
   const blocks: Block[] = [];
   for (let at = 0; at >= 0 && at < file.length; ) {
@@ -90,7 +92,7 @@ export function blocksIn(file: Buffer): Block[] {
   return blocks;
 }
 
-/** Its entries, each with a newline. Undefined: the block is damaged. */
+/** Returns the block's newline-terminated entries, or undefined if it is damaged. */
 export function blockText(block: Block): Buffer | undefined {
   try {
     return isWhole(block) ? zstdDecompressSync(block.body, chunksFor(block)) : undefined;
@@ -101,7 +103,7 @@ export function blockText(block: Block): Buffer | undefined {
 
 const decompress = promisify(zstdDecompress);
 
-/** The same in another thread. */
+/** Like `blockText`, but decompresses on the thread pool. */
 export async function blockTextAhead(block: Block): Promise<Buffer | undefined> {
   return isWhole(block) ? await decompress(block.body, chunksFor(block)).catch(() => undefined) : undefined;
 }
@@ -119,7 +121,7 @@ export function wholeBlocks(file: Buffer, first: number): Block[] {
   return torn < 0 ? blocks : blocks.slice(0, torn);
 }
 
-/** Joins small blocks, which compress badly and are slow to search. Undefined: one is damaged. */
+/** Merges small blocks, which compress poorly and are slow to search. Returns undefined if any is damaged. */
 export async function joinBlocks(blocks: readonly Block[]): Promise<Buffer | undefined> {
   const packed: Buffer[] = [];
   let [texts, bytes]: [Buffer[], number] = [[], 0];

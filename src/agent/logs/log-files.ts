@@ -1,6 +1,6 @@
 /**
- * Reads the logs of a cell from its disk, also in another process and while the agent writes. Each log is a directory
- * with `log.json` and files of blocks. A file has about 2 MiB at most, so it is read whole.
+ * Reads a cell's logs from disk. Safe to use from another process while the agent writes. Each log is a directory with
+ * `log.json` and block files of up to about 2 MiB, which are read whole.
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,21 +10,23 @@ import { noteName, type Segment, segmentName, segmentsOf } from './core/segment.
 import { type Block, type BlockHead, blocksIn, blockText, blockTextAhead } from './log-blocks.ts';
 
 export interface ReadBlock extends Omit<BlockHead, 'cursor'> {
-  /** Its entries, each with a newline, for `parseEntry`. A damaged block has one gap in their place. */
+  /** Returns the newline-terminated entries for `parseEntry`. A damaged block yields a single gap instead. */
   text(): Buffer;
-  /** The same from another thread. Undefined or absent: the block is damaged. */
+  /** Like `text`, but decompresses on the thread pool. For a damaged block, it is absent or resolves to undefined. */
   textAhead?(): Promise<Buffer | undefined>;
 }
 
 export interface BlockFilter {
   readonly since?: number | undefined;
   readonly until?: number | undefined;
-  /** Leaves out blocks that end before it. */
+  /** Skips blocks that end before this position. */
   readonly position?: number | undefined;
   readonly isNewestFirst?: boolean | undefined;
 }
 
-/** The blocks of a log that may have entries of a period. Only `text` costs a decompression. */
+/**
+ * Yields the blocks that may have entries in the time range. A block is not decompressed until its text is requested.
+ */
 export async function* readBlocks(
   directory: string,
   key: string,
@@ -33,7 +35,7 @@ export async function* readBlocks(
   for await (const blocks of readFiles(directory, key, filter)) yield* blocks;
 }
 
-/** The same, one file at a time. A file leaves the memory when the caller has emptied its list. */
+/** Like `readBlocks`, but yields one array per file. Emptying the array releases the file's memory. */
 export async function* readFiles(
   directory: string,
   key: string,
@@ -57,7 +59,9 @@ export async function* readFiles(
   for (const segment of isNewestFirst ? segments.toReversed() : segments) yield await blocksOf(segment);
 }
 
-/** Positions that no whole block has are damaged. An open file may end within a block, which is being written. */
+/**
+ * Inserts gaps for positions that no intact block covers. An open file may end in a block that is still being written.
+ */
 function withGaps(blocks: readonly Block[], { first, times }: Segment, end = 0): ReadBlock[] {
   const read: ReadBlock[] = [];
   let [next, lastAt] = [first, times?.from];
@@ -80,7 +84,7 @@ function withGaps(blocks: readonly Block[], { first, times }: Segment, end = 0):
   return read;
 }
 
-/** Undefined: the cell has deleted it meanwhile. */
+/** Returns undefined if the segment has been deleted in the meantime. */
 async function readSegment(path: string, segment: Segment): Promise<Buffer | undefined> {
   const file = await readFile(join(path, segmentName(segment))).catch(unlessMissing);
   if (file !== undefined || segment.times !== undefined) return file;
@@ -92,7 +96,9 @@ async function listSegments(path: string): Promise<Segment[]> {
   return segmentsOf((await readdir(path).catch(unlessMissing)) ?? []);
 }
 
-/** The position after the closed files. It reads `log.json` without zod, which would double the start of a search. */
+/**
+ * Returns the position after the closed files. Parses `log.json` without zod, which would double search startup time.
+ */
 async function readEnd(path: string): Promise<number | undefined> {
   const text = await readFile(join(path, noteName), 'utf8').catch(unlessMissing);
   const next = /"next":(\d+)/.exec(text ?? '')?.[1];

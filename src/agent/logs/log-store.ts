@@ -4,7 +4,7 @@ import type { LogSource, StoredLog } from './core/stored-log.ts';
 
 export interface LogBatch {
   readonly entries: readonly LogEntry[];
-  /** The position after them. It stays valid when the agent or the host restarts. */
+  /** The position after these entries. Stays valid across agent and host restarts. */
   readonly next: number;
 }
 
@@ -16,19 +16,19 @@ export interface ReadOptions {
   readonly signal: AbortSignal;
 }
 
-/** A log whose newest lines are not in its files. */
+/** A log whose newest lines are not on disk yet. */
 export interface LateLog {
   readonly key: string;
   /** The time of its last stored line. */
   readonly since: number;
-  /** A sentence for people. */
+  /** Human-readable explanation. */
   readonly reason: string;
 }
 
-/** Entries that wait in memory, and the position of the first one. */
+/** Entries buffered in memory, with the position of the first. */
 export type UnsavedRun = EntryRun & { readonly first: number };
 
-/** Takes output as it comes. It makes lines of it, and hides the secrets of its instance or task. */
+/** Splits streamed output into lines and masks the secrets of its instance or task. */
 export interface LogWriter {
   write(stream: 'stdout' | 'stderr', data: Uint8Array | string): void;
   /** Stores the rest. It never throws, and waits only a few seconds for the disk. */
@@ -38,20 +38,20 @@ export interface LogWriter {
 export interface LogStore {
   /** For the functions of `log-files.ts`. */
   readonly directory: string;
-  /** For how long the cell keeps lines, in ms. */
+  /** The retention period in ms. */
   readonly keptMs: number;
-  /** Periods in which the disk took no lines, and the agent stopped before it did. */
+  /** Periods whose lines were lost because disk writes failed until the agent stopped. */
   readonly lost: readonly { readonly from: number; readonly to: number }[];
   /** All logs, from memory. */
   list(): Promise<readonly StoredLog[]>;
   /**
-   * Reads one log up to now, with the lines that only the engine has so far. A batch has about 256 KiB at most. A log
-   * without new lines costs one look at a file. An unknown key gives nothing.
+   * Reads a log up to the present, including lines not yet collected from the engine. Batches are up to about 256 KiB.
+   * A log with no new lines costs one stat call. An unknown key yields nothing.
    */
   read(key: string, options: ReadOptions): AsyncIterable<LogBatch>;
-  /** Brings the files of these logs up to now, for a reader in another process. It waits a few seconds at most. */
+  /** Brings these logs up to date on disk for a reader in another process. Waits a few seconds at most. */
   flush(keys: readonly string[]): Promise<readonly LateLog[]>;
-  /** What a reader in another process cannot find in the files. */
+  /** Returns the buffered entries, which a reader in another process cannot see. */
   unsaved(key: string): UnsavedRun | undefined;
   /** For lines that do not come from the engine. A second writer of the same source continues its log. */
   writer(source: LogSource): LogWriter;

@@ -1,4 +1,7 @@
-/** Stores output that no engine keeps. A disk that cannot follow costs lines, and never slows the process down. */
+/**
+ * Stores output that does not go through the engine's log. If the disk cannot keep up, it drops lines rather than slow
+ * the process.
+ */
 import type { Clock } from '../../base/clock.ts';
 import type { Hide } from '../core/hide-secrets.ts';
 import { gapOf, type LogEntry } from './core/log-entry.ts';
@@ -9,7 +12,7 @@ import type { LogWriter } from './log-store.ts';
 const waitingCharsMax = 8 * 2 ** 20;
 
 interface Options {
-  /** The store reads its directory first. */
+  /** Resolves once the store has loaded its directory. */
   readonly opened: Promise<LogArchive>;
   readonly hide: Hide;
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 /**
- * Remembers when lines of ended containers were only in memory, so that the next agent can say what it lacks. A mark
- * is the name of an empty file, because most full disks still take that.
+ * Records periods when lines of exited containers existed only in memory, so the next agent can report the loss. Each
+ * marker is the name of an empty file, which most full disks can still create.
  */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ const nameOf = (from: number, to?: number): string => `unsaved-${from}${to === u
 export class LossMarks {
   lost: LogStore['lost'] = [];
   readonly #directory: string;
-  /** Of the mark that this agent has set. */
+  /** Start time of the marker set by this agent. */
   #from: number | undefined;
   #turn: Promise<void> = Promise.resolve();
 
@@ -21,7 +21,10 @@ export class LossMarks {
     this.#directory = directory;
   }
 
-  /** A mark that is still set ends now. @param names of the files in the directory */
+  /**
+   * Loads the markers and closes any open one at `now`.
+   * @param names the file names in the directory
+   */
   async load(names: readonly string[], now: number): Promise<void> {
     for (const name of names) {
       const [, from, end] = /^unsaved-(\d+)(?:-(\d+))?$/.exec(name) ?? [];
@@ -44,7 +47,7 @@ export class LossMarks {
     });
   }
 
-  /** The disk has all lines. */
+  /** Removes this agent's marker once all lines are on disk. */
   clear(): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#from !== undefined) await rm(this.#path(this.#from), { force: true });
@@ -65,7 +68,7 @@ export class LossMarks {
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {
-    // The store reports a broken disk already, and its next try sets the mark again.
+    // The store already reports disk failures, and its next retry sets the marker again.
     this.#turn = this.#turn.then(work).catch(() => undefined);
     return this.#turn;
   }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { parseEntries } from './core/log-entry.ts';
 import { plainRecords } from './plain-records.ts';
 
-/** As Go writes JSON. */
+/** Encodes a record with Go's JSON escaping. */
 const recordOf = (log: string, stream: string, time: string): string =>
   `${JSON.stringify({ log, stream, time }).replace(/[<>&\u2028\ufffd]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)}\n`;
 
@@ -26,7 +26,7 @@ const chunkOf = (all: typeof lines extends fc.Arbitrary<infer Lines> ? Lines : n
       .join(''),
   );
 
-test('it reads each usual record', () => {
+test('parses all standard records', () => {
   fc.assert(
     fc.property(lines, (all) => {
       const { text = '', ...rest } = plainRecords(chunkOf(all)) ?? {};
@@ -38,7 +38,7 @@ test('it reads each usual record', () => {
   );
 });
 
-test('of a spoiled chunk it reads what JSON.parse does, or nothing', () => {
+test('either matches JSON.parse or returns undefined for a corrupted chunk', () => {
   fc.assert(
     fc.property(lines, fc.nat(), fc.nat(255), (all, place, byte) => {
       const chunk = chunkOf(all);
@@ -67,6 +67,6 @@ test.each([
   ['a clock that was never set', recordOf('old\n', 'stdout', '1970-01-01T00:00:09Z')],
   ['a time zone', recordOf('far\n', 'stdout', '2027-01-01T00:00:00+01:00')],
   ['a torn record', recordOf('torn\n', 'stdout', '2027-01-01T00:00:00Z').slice(0, -9)],
-])('it leaves %s to the other reader', (_name, record) => {
+])('leaves %s to the fallback parser', (_name, record) => {
   expect(plainRecords(Buffer.from(record))).toBeUndefined();
 });

@@ -1,6 +1,6 @@
 /**
- * Turns Docker's usual records into entries byte by byte. JSON.parse and an object for each line would take most of
- * the time that storing needs. Whatever is unusual is left to them.
+ * Fast path that converts standard Docker records to entries byte by byte. Parsing each line into an object would
+ * dominate the cost of storing logs, so JSON.parse is only used for unusual records.
  */
 import type { EntryRun } from './core/log-entry.ts';
 
@@ -13,17 +13,17 @@ const closing = Buffer.from('Z"}\n');
 /** `2026-03-04T03:12:` */
 const minuteBytes = 17;
 const timeDigits = 13;
-/** `TIME o ` stands before the text of each line. */
+/** Length of the `TIME o ` prefix on each line. */
 export const prefixChars = timeDigits + 3;
 
 const [newline, space, quote, dot, zero, backslash, letterE, letterN, letterO, letterU] = [
   10, 32, 34, 46, 48, 92, 101, 110, 111, 117,
 ] as const;
-/** The byte that the letter after a backslash means. 0: none. */
+/** Maps the character after a backslash to the byte it represents, or 0 if unsupported. */
 const unescaped = new Uint8Array(256);
 for (const letter of '"\\/bfrt') unescaped[letter.charCodeAt(0)] = JSON.parse(`"\\${letter}"`).charCodeAt(0);
 
-/** Undefined: the chunk is empty, or not all its records are one whole line each in Docker's own layout. */
+/** Returns undefined if the chunk is empty, or if any record is not exactly one line in Docker's standard layout. */
 export function plainRecords(chunk: Buffer): EntryRun | undefined {
   const copy = new RecordCopy(chunk);
   let [count, from, to, lastAt] = [0, Infinity, 0, 0];
@@ -52,7 +52,7 @@ class RecordCopy {
     this.output = Buffer.allocUnsafe(input.length);
   }
 
-  /** Returns its time. NaN: it is unusual. */
+  /** Copies one record and returns its timestamp, or NaN if the record is nonstandard. */
   record(): number {
     const { output, written: start } = this;
     this.written += prefixChars;
@@ -112,7 +112,7 @@ class RecordCopy {
     return true;
   }
 
-  /** The engine leaves out the zeros at the end of a fraction. */
+  /** Parses a timestamp. The engine omits trailing zeros from the fraction. */
   #time(): number {
     const input = this.#input;
     if (!this.#skip(this.#minute)) {

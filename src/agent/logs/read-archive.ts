@@ -1,4 +1,4 @@
-/** Reads an archive in the agent: its files, then the entries that wait in memory. */
+/** Reads an archive within the agent: first its files, then its buffered entries. */
 import { gapOf, type LogEntry, parseEntries } from './core/log-entry.ts';
 import type { LogArchive } from './log-archive.ts';
 import { readBlocks } from './log-files.ts';
@@ -15,7 +15,7 @@ export async function* readArchive(
     position = next;
     return { entries: since === 0 ? entries : entries.filter(({ at }) => at >= since), next };
   };
-  // Files before `since` are left out too, and those are no gap.
+  // Files before `since` are also skipped, and must not be reported as a gap.
   const missing = (): LogEntry[] => {
     const { firstAt, deletedBefore } = archive.summary;
     if (position < archive.kept) return [gapOf('deleted', firstAt, deletedBefore ?? firstAt)];

@@ -1,4 +1,7 @@
-/** What `skep logs -f` shows of a container. With a rate limit it comes from the store, so that all readers agree. */
+/**
+ * Supplies a container's lines for `skep logs -f`. Rate-limited logs come from the store, so all readers see the same
+ * lines.
+ */
 import { type Clock, pause } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Container } from '../core/container.ts';

@@ -14,7 +14,7 @@ export function startLogs(
   function applicationOf({ kind, guid, instanceGuid }: ContainerIdentity): string | undefined {
     const { lrps, tasks } = options.assigned();
     if (kind === 'task') return tasks.get(guid)?.domain;
-    // After a crash, only its successor is assigned.
+    // After a crash, only the replacement instance is assigned.
     return (lrps.get(instanceGuid) ?? [...lrps.values()].find(({ desired }) => desired.guid === guid))
       ?.desired.domain;
   }
@@ -23,7 +23,7 @@ export function startLogs(
   );
 }
 
-/** What the streams of a cell need of its logs. */
+/** Returns the log services used by the cell's streams. */
 export function logStreams({ logs, clock, config }: CellParts) {
   return { logs, logSearch: logs && lazySearch({ store: logs, clock, cellId: config.cellId }) };
 }

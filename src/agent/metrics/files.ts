@@ -1,4 +1,4 @@
-/** The directory of the history of metrics. Paths are below the directory of a day. */
+/** Access to the metrics history directory. Paths are relative to a day directory. */
 export interface MetricFiles {
   /** The names in the directory. */
   days(): Promise<string[]>;
@@ -8,9 +8,9 @@ export interface MetricFiles {
   read(day: string, path: string): Promise<Uint8Array>;
   /** 0 when the file is gone. */
   size(day: string, path: string): Promise<number>;
-  /** Makes the file if needed. After an error, a part of the bytes may be there. */
+  /** Creates the file if needed. A failure may leave a partial write. */
   append(day: string, path: string, bytes: Uint8Array): Promise<void>;
-  /** Without a path, the whole day. */
+  /** Removes the whole day if `path` is omitted. */
   remove(day: string, path?: string): Promise<void>;
   /** The size of the file system. */
   diskBytes(): Promise<number>;

@@ -1,4 +1,4 @@
-/** What a whole cell records, with a meter that counts half a core for each container. */
+/** Tests metrics recording in a complete cell, with a meter that reports half a core per container. */
 import { expect, onTestFinished, test } from 'vitest';
 import { type CellWorld, cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import { fakeMetricFiles } from '../../../test/kit/metrics/fake-metric-files.ts';
@@ -40,7 +40,7 @@ async function ask({ servers, clock }: CellWorld, of: SeriesKind, since: number)
   throw new Error('no answer');
 }
 
-test('an instance and its host get a row a minute, which outlives the agent', async () => {
+test('records one row per minute for an instance and its host, and keeps them across agent restarts', async () => {
   const { cell, began } = await world();
   const before = await ask(cell, 'instance', began);
   expect(before.at(-2)).toMatchObject({
@@ -76,7 +76,7 @@ test('a crash counts for the instance and for its host', async () => {
 });
 
 test.each([400 * dayMs, -400 * dayMs])(
-  'a clock that jumps by %i ms spoils no rate and deletes no row',
+  'a clock jump of %i ms does not distort rates or delete rows',
   async (by) => {
     const { cell, began } = await world();
     const before = await ask(cell, 'instance', began);
@@ -88,7 +88,7 @@ test.each([400 * dayMs, -400 * dayMs])(
   },
 );
 
-test('a disk that hangs holds up neither an instance nor the end of the agent', async () => {
+test('a hung disk blocks neither instance startup nor agent shutdown', async () => {
   const { cell, files, began } = await world();
   files.disk = 'hangs';
   await cell.clock.advance(3 * minuteMs);

@@ -1,4 +1,7 @@
-/** Turns what a cell measures anyway into one row a minute, and answers questions about the past. It has no timer. */
+/**
+ * Aggregates the cell's existing measurements into one row per minute, and serves history queries. Has no timer of its
+ * own.
+ */
 import { type CellHistory, type HistoryAsk, minuteMs } from '../../api/metrics/history-shapes.ts';
 import { type Clock, within } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -13,7 +16,7 @@ import { hostValues, instanceValues, keyOf, Minute } from './core/minute.ts';
 import type { MetricFiles } from './files.ts';
 import { MetricStore } from './store.ts';
 
-/** A disk that hangs must not keep the agent from ending. */
+/** A hung disk must not block agent shutdown. */
 const lastWriteMs = 1_000;
 
 export interface RecorderOptions {
@@ -39,7 +42,7 @@ export class MetricRecorder {
     this.#store = new MetricStore(options.files, options.log, options.signal);
   }
 
-  /** Takes a reading of the host and of all its containers. */
+  /** Records a reading of the host and all its containers. */
   measured(host: HostReading, containers: readonly Measured[]): void {
     const minute = this.#now();
     minute.add('host', this.#options.cellId, hostValues(this.#host, host));
@@ -69,7 +72,7 @@ export class MetricRecorder {
     await sendData(socket, { ...read, now: this.#options.clock.now() } satisfies CellHistory);
   }
 
-  /** Writes the minute that has not ended. */
+  /** Writes the current, partial minute. */
   async close(): Promise<void> {
     const late = (): Error => new SkepError('Timeout', 'the disk is not responding');
     await within(this.#options.clock, lastWriteMs, late, this.#write()).catch(() => undefined);

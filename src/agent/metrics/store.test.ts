@@ -1,4 +1,4 @@
-/** The files of the history, and what can go wrong with them. */
+/** Tests the metrics history files and their failure modes. */
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -36,7 +36,7 @@ function read(store: MetricStore, ask: Partial<HistoryAsk> = {}) {
 const cpuOf = async (store: MetricStore, name = 'web/0') =>
   (await read(store, { name })).series[0]?.points.map(({ cpuPercent }) => cpuPercent);
 
-test('a step has the mean CPU, its busiest minute and the highest memory, also across midnight', async () => {
+test('a step reports mean CPU, peak CPU and peak memory, even across midnight', async () => {
   const store = storeOn(fakeMetricFiles());
   for (const minute of [-3, -1, 3, 7, 8]) await store.write([row('web/0', minute)], start);
   const period = { since: start - 2 * minuteMs, until: start + 8 * minuteMs, stepMs: 10 * minuteMs };
@@ -45,7 +45,7 @@ test('a step has the mean CPU, its busiest minute and the highest memory, also a
   ]);
 });
 
-test('a name stands for its instances, and the limit keeps the heaviest', async () => {
+test('a service name matches its instances, and the limit keeps the top consumers', async () => {
   const store = storeOn(fakeMetricFiles());
   await store.write(
     ['web/10', 'web/2', 'web-2/0', 'web/1', 'task'].map((name, at) => row(name, at)),
@@ -60,7 +60,7 @@ test('a name stands for its instances, and the limit keeps the heaviest', async 
   ]);
 });
 
-test('a file that is cut, zeroed or spoiled at any byte loses only the rows there', async () => {
+test('a file truncated, zeroed or corrupted at any byte loses only the affected rows', async () => {
   const size = rowBytes('instance');
   const whole = Buffer.concat([0, 1, 2].map((minute) => encodeRow(row('web/0', minute))));
   for (let at = 0; at < whole.length; at++) {
@@ -81,7 +81,7 @@ test('a file that is cut, zeroed or spoiled at any byte loses only the rows ther
   }
 });
 
-test('on a full disk the rows wait in memory, the answer says so, and they are written once later', async () => {
+test('on a full disk, buffers rows, reports the problem and later writes each row once', async () => {
   const files = fakeMetricFiles();
   const store = storeOn(files);
   await store.write([row('web/0', 0)], start);
@@ -97,7 +97,7 @@ test('on a full disk the rows wait in memory, the answer says so, and they are w
   expect((await read(storeOn(files))).series[0]?.points.map(({ minutes }) => minutes)).toEqual([1, 1, 1, 1]);
 });
 
-test('when too many rows wait, the oldest are dropped, and the answer names their time', async () => {
+test('drops the oldest rows when the buffer is full, and reports their time', async () => {
   const files = fakeMetricFiles();
   const store = storeOn(files);
   files.disk = 'full';
@@ -139,7 +139,7 @@ test.each([
 const usedBy = (files: ReturnType<typeof filesOf>): number =>
   [...files.all.values()].reduce((sum, { length }) => sum + Math.ceil(length / blockBytes) * blockBytes, 0);
 
-test('thousands of tasks stay within the room, and push out only older tasks', async () => {
+test('thousands of tasks stay within the disk budget and evict only older tasks', async () => {
   const files = filesOf(20);
   const store = storeOn(files);
   const dayOfTasks = (day: number): Row[] =>
@@ -155,7 +155,7 @@ test('thousands of tasks stay within the room, and push out only older tasks', a
   });
 });
 
-test('when long-lived series fill the room, the oldest days go', async () => {
+test('deletes the oldest days when long-lived series exceed the disk budget', async () => {
   const files = filesOf(5);
   for (const day of await files.days()) files.all.set(`${day}/instance.large`, new Uint8Array(10 * 2 ** 20));
   await storeOn(files).write([row('web/0', 4 * 1_440)], start + 4 * dayMs);

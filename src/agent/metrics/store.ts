@@ -1,4 +1,4 @@
-/** Writes rows to their files, reads periods, and keeps the files within their days and their room. */
+/** Writes and queries metrics rows, and enforces the retention period and disk budget. */
 import {
   type CellHistory,
   type CellSeries,
@@ -24,11 +24,11 @@ import {
 } from './core/rows.ts';
 import type { MetricFiles } from './files.ts';
 
-/** So many rows wait in memory while the disk is full or hangs. Then the oldest are dropped. */
+/** Maximum rows buffered while the disk is full or hung. Beyond this, the oldest are dropped. */
 export const waitingMax = 5_000;
-/** The files are measured once an hour, and after so many new series. */
+/** Disk usage is checked hourly, and after this many new series. */
 const pruneAfter = { writes: 60, series: 250 } as const;
-/** An empty file in a day that has lost its short series. */
+/** Empty marker file for a day whose short series were deleted. */
 const trimmedFile = 'trimmed';
 
 const fileOf = ({ kind, name, point }: Row): string => `${dayOf(point.at)} ${pathOf(kind, name)}`;
@@ -51,7 +51,7 @@ export class MetricStore {
   /** The files of the last minute. */
   #current: ReadonlySet<string> = new Set();
   #since: { writes: number; series: number } = { ...pruneAfter };
-  /** Of the days that have got no rows since they were measured. */
+  /** Cached disk usage of the days that have had no writes since they were measured. */
   readonly #uses = new Map<string, DayUse>();
 
   constructor(files: MetricFiles, log: Log, signal: AbortSignal) {
@@ -60,7 +60,7 @@ export class MetricStore {
     this.#signal = signal;
   }
 
-  /** Takes the rows of one minute. Never rejects. */
+  /** Stores one minute's rows. Never rejects. */
   write(rows: readonly Row[], now: number): Promise<void> {
     const files = new Set(rows.map(fileOf));
     this.#since.writes += 1;
@@ -76,7 +76,7 @@ export class MetricStore {
     return this.#writing;
   }
 
-  /** @param unfinished the rows of the minute that has not ended */
+  /** @param unfinished the rows of the current minute */
   async read(
     ask: HistoryAsk,
     unfinished: readonly Row[],
@@ -94,7 +94,7 @@ export class MetricStore {
     const best = () => found.sort(inOrder(ask.sort)).slice(0, ask.limit);
     for (const name of new Set([...daysOf.keys(), ...inMemory.keys()])) {
       const steps = new Steps(ask);
-      // A row may reach its file while this reads. It must not count twice.
+      // A row may be flushed during this read, and must not be counted twice.
       const unwritten = new Map(inMemory.get(name)?.map(({ point }) => [point.at, point]));
       for (const day of daysOf.get(name) ?? []) {
         signal.throwIfAborted();
@@ -172,7 +172,7 @@ export class MetricStore {
     });
   }
 
-  /** A full disk still takes the rows that fit into the last block of their file. So every file gets its try. */
+  /** Tries every file, because a full disk still accepts rows that fit in a file's last block. */
   async #flush(): Promise<void> {
     const written = new Set<Row>();
     let failure: string | undefined;

@@ -1,4 +1,4 @@
-/** Responds to the leader's questions about mirrors. */
+/** Handles the leader's mirror requests. */
 
 import type {
   FollowerStatus,

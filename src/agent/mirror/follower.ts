@@ -58,7 +58,7 @@ export class FollowerRole {
     if (clock.monotonic() < this.#dueAt || record.mirror?.isInDoubt === true) return;
 
     try {
-      // Neither a pull nor a request to a dead primary may delay a seal, so both stay outside the turn.
+      // Neither a pull nor a request to a dead primary may delay a seal, so both run outside the lock.
       await this.#pullImage(record);
       this.#status = await this.#turn.run(() => this.#advance(record), signal);
       await this.#copyConfig();
@@ -90,7 +90,7 @@ export class FollowerRole {
     const { volumes, signal } = this.#host;
     const setup = this.#setupOf(record);
 
-    // The volume's turn keeps a repeated request from touching a copy that the service has started on.
+    // The volume lock keeps a repeated request from touching a copy that the service has started on.
     return await volumes.inTurn(record.volumeId, signal, async () => {
       const label = await volumes.folders.read(this.#id);
       if (setup === undefined || label?.isComplete !== true || label.hasCounted === true)

@@ -110,7 +110,7 @@ export class MirrorPrimary {
     return this.#turn.run(async () => {
       this.disconnect();
 
-      // Within one boot, this host knows whom to wait for, so a crashed server restarts without a quorum.
+      // Within one boot, this host knows which follower to wait for, so a crashed server restarts without a quorum.
       const awaited = this.#state
         ? this.#state.awaited
         : (await requestMirrorChange(this.#host, record, { kind: 'start' })).pairedWith;

@@ -44,7 +44,7 @@ const failing = (code: 'Unavailable' | 'ResourceNotFound', message: string) => (
   throw new SkepError(code, message);
 };
 
-test('a container gets files and variables, and they go when it goes', async () => {
+test('provides secrets as files and variables, and deletes them with the container', async () => {
   const world = await fixture({
     secrets: [
       { ...db, mode: '0400' },
@@ -73,7 +73,7 @@ test('after a restart of the agent, a crashed instance restarts while no server 
   expect(world.servers.count('secret')).toBe(1);
 });
 
-test('an agent removes the values of a container that went while it was away', async () => {
+test('deletes the secrets of a container that was removed while the agent was down', async () => {
   const world = await fixture();
   await world.run();
   await world.stopAgent();
@@ -83,7 +83,7 @@ test('an agent removes the values of a container that went while it was away', a
   await world.until(() => world.folder.owners().length === 0);
 });
 
-test('an instance waits for a value that no server can give now, and says so', async () => {
+test('an instance waits for an unavailable secret and reports why', async () => {
   const world = await fixture();
   world.servers.secret = failing('Unavailable', 'the key is missing');
   const instanceGuid = world.servers.claim('web');
@@ -101,21 +101,21 @@ test.each([
   [failing('ResourceNotFound', 'secret db has no version 1'), 'secret db has no version 1'],
   [() => 'a\0b', 'secret db is not text, so it cannot be used as the environment variable DB'],
   [() => 'x'.repeat(131_072), 'secret db is larger than 128 KiB'],
-])('a value that will never work is a crash with its reason: %#', async (secret, reason) => {
+])('reports an unusable secret as a crash, with the reason: %#', async (secret, reason) => {
   const world = await fixture({ secrets: [{ ...db, env: 'DB' }] });
   world.servers.secret = secret;
   world.servers.claim('web');
   expect(await world.crashReason()).toContain(reason);
 });
 
-test('nothing is written to a folder that other users can enter', async () => {
+test('refuses to write to a directory that other users can access', async () => {
   const world = await fixture();
   await world.run();
   chmodSync(join(world.source(), '../..'), 0o755);
   expect(() => world.folder.write('other', '0', Buffer.from('x'))).toThrow('is accessible to other users');
 });
 
-test('a new value goes into the same file, and its signal survives a dying agent', async () => {
+test('updates a secret file in place, and still sends its signal after an agent restart', async () => {
   const world = await fixture({ secrets: [{ name: 'db', signal: 'SIGHUP' }] });
   const { servers, runtime } = world;
   servers.secretsStamp = '1';
@@ -137,7 +137,7 @@ test('a new value goes into the same file, and its signal survives a dying agent
   expect(statSync(world.source()).ino).toBe(ino);
 });
 
-test.each([false, true])('last words hide the secret; the host has restarted: %s', async (isRestarted) => {
+test.each([false, true])('masks secrets in the crash reason (host rebooted: %s)', async (isRestarted) => {
   const world = await fixture({}, { writes: ['login with value of db failed'] });
   await world.run();
   await world.stopAgent();
@@ -154,7 +154,7 @@ test.each([
   ['create', 'InvalidRequest'],
   ['start', 'InvalidRequest'],
   ['start', 'Unavailable'],
-] as const)('an engine that fails to %s with %s quotes no secret and no option', async (step, code) => {
+] as const)('masks secrets and driver options when the engine fails to %s with %s', async (step, code) => {
   const world = await fixture(quoting);
   const fail = () => world.runtime.failNext(step, new SkepError(code, 'bad: hunter1, value of db'));
   const told = () => JSON.stringify([world.servers.received, world.log]);
@@ -169,14 +169,14 @@ test.each([
   expect(told()).not.toMatch(/hunter|value of db/);
 });
 
-test('the output of a check hides the secret', async () => {
+test('masks secrets in health check output', async () => {
   const checks = [{ kind: 'command' as const, args: ['login'] }];
   const world = await fixture({ checks }, { execs: () => ({ code: 1, output: 'value of db is wrong' }) });
   world.servers.claim('web');
   expect(await world.crashReason()).toContain('[secret db] is wrong');
 });
 
-test('the result of a task hides the secret, also after a restart of the host', async () => {
+test('masks secrets in a task result, even after a host reboot', async () => {
   const world = await fixture({}, { files: { '/out': 'got value of db' } });
   world.servers.task({ guid: 'job', image: 'app', secrets: [db], resultFile: '/out' });
   await world.until(() => world.runtime.running().length === 1);
@@ -198,11 +198,11 @@ test.each([
   ],
   ['abcdefgh\nabcdefghij', 'abcdefghij', '[secret s]'],
   ['on', 'continue', 'continue'],
-])('%j is hidden in %j', (text, output, shown) => {
+])('masks %j in %j', (text, output, shown) => {
   expect(hiderOf([{ name: 's', text }])(output)).toBe(shown);
 });
 
-test('the passwords that a definition spells out are hidden, also by an agent that has no assignment for it', async () => {
+test('masks literal passwords from a definition, even without its assignment', async () => {
   const world = await fixture({
     secrets: [],
     env: [
@@ -221,6 +221,6 @@ test('the passwords that a definition spells out are hidden, also by an agent th
   await world.until(() => world.folder.owners().length === 0);
 });
 
-test('a variable that a Compose file has left plain stays in the log', () => {
+test('does not mask a variable that a Compose file left plain', () => {
   expect(spelledIn({ env: [{ name: 'SORT_KEY', value: 'name' }], dockerDefaults: {} })).toEqual([]);
 });

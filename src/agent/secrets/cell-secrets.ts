@@ -1,6 +1,6 @@
 /**
- * Gets the secrets and files of this cell's containers from the servers. They stay as long as their container, so a
- * crashed instance can restart while no server answers.
+ * Fetches the secrets and files of this cell's containers from the servers. They are kept for the container's lifetime,
+ * so a crashed instance can restart while the servers are unreachable.
  */
 import type { InstanceActivity } from '../../api/workloads/instance-activity.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -25,11 +25,11 @@ import type { Runtime } from '../runtime.ts';
 import type { SecretDirectory } from './directory.ts';
 import { type Fetched, HeldSecrets } from './held.ts';
 
-/** No server gives the value now. That is not the fault of the instance, so it waits. */
+/** No server can supply the secret right now. The instance is not at fault, so it waits. */
 export class SecretAway extends SkepError {}
 
 interface Owners {
-  /** Whether it has a container, or may get one. */
+  /** True if the owner has a container or may get one. */
   has(owner: string): boolean;
 }
 
@@ -55,7 +55,7 @@ export class CellSecrets {
   readonly #options: Options;
   readonly #held = new Map<string, HeldSecrets>();
   readonly #troubles = new Map<string, { readonly reason: string; readonly times: number }>();
-  /** A cell without secrets has none. */
+  /** Started only once the cell holds secrets. */
   #loop: Loop | undefined;
 
   constructor(options: Options) {
@@ -63,7 +63,7 @@ export class CellSecrets {
     for (const owner of options.secretsDirectory?.owners() ?? []) this.#heldBy(owner);
   }
 
-  /** Makes sure that this host has all values. Throws `SecretAway`, or the reason why it will not get one. */
+  /** Fetches any missing secrets. Throws `SecretAway` for a temporary failure, or another error for a permanent one. */
   async ensure(owner: string, work: SecretUser & Work, signal: AbortSignal): Promise<void> {
     this.#noteSpelled(owner, work);
     if (!hasSecrets(work)) return;
@@ -84,7 +84,7 @@ export class CellSecrets {
     );
   }
 
-  /** The container with what `ensure` has fetched. */
+  /** Returns the spec with the secrets that `ensure` fetched. */
   addTo(spec: ContainerSpec, work: SecretUser & Work): ContainerSpec {
     const hides = this.#hidesOf(work);
     const marked = hides === undefined ? spec : { ...spec, identity: { ...spec.identity, hides } };
@@ -99,8 +99,8 @@ export class CellSecrets {
   }
 
   /**
-   * A host that restarts forgets the secrets of its containers, but keeps their logs. So this gets the values again,
-   * and throws when it cannot.
+   * Returns the masking function for a container's log. A reboot erases secrets but not logs, so this refetches them,
+   * and throws if it cannot.
    */
   async logHider({ id, identity }: Pick<Container, 'id' | 'identity'>, signal: AbortSignal): Promise<Hide> {
     const owner = identity.instanceGuid;
@@ -128,7 +128,10 @@ export class CellSecrets {
     return this.hider(owner);
   }
 
-  /** What is stored stays. So without a label this waits for the assignments, which say whether there are secrets. */
+  /**
+   * Like `logHider`, but stored lines cannot be masked later. For an unlabelled container, it throws until the
+   * assignments show whether there are secrets.
+   */
   async storedLogHider(container: Pick<Container, 'id' | 'identity'>, signal: AbortSignal): Promise<Hide> {
     if (container.identity.hides === undefined && this.#options.assigned().revision < 0)
       throw new SkepError(
@@ -138,7 +141,7 @@ export class CellSecrets {
     return await this.logHider(container, signal);
   }
 
-  /** The task of a container, or the definition of its LRP while an instance on this cell has that. */
+  /** Returns the container's task, or its LRP definition if an instance on this cell still uses it. */
   #workOf({ kind, guid, instanceGuid, definition }: ContainerIdentity): (SecretUser & Work) | undefined {
     const { tasks, lrps } = this.#options.assigned();
     if (kind === 'task') return [...tasks.values()].find(({ attempt }) => attempt === instanceGuid);
@@ -147,7 +150,10 @@ export class CellSecrets {
     )?.desired;
   }
 
-  /** Fills in the references of a check. The values outlive the agent, so this needs no server. */
+  /**
+   * Returns a function that substitutes secret references in a check. The values survive agent restarts, so no server
+   * is needed.
+   */
   async filler(
     owner: string,
     work: SecretUser & Work,
@@ -164,15 +170,17 @@ export class CellSecrets {
     if (spelled.length > 0) this.#heldBy(owner).noteSpelled(spelled);
   }
 
-  /** Hides the secrets of this container, also those that it gets later, and the passwords of its definition. */
+  /**
+   * Returns a function that masks the container's secrets, including later values, and the passwords in its definition.
+   */
   hider(owner: string): Hide {
-    // An older release may have started it.
+    // An older release may have started the container without recording its passwords.
     this.#noteSpelled(owner, this.#options.units()[0].get(owner)?.desired ?? {});
     const held = this.#held.get(owner);
     return (text) => held?.hider()(text) ?? text;
   }
 
-  /** For an error of the engine, which may also quote variables and the options of drivers. */
+  /** Masks engine errors, which may also quote variables and driver options. */
   errorHider(owner: string, task?: WithOptions & Mounting): Hide {
     const hide = this.hider(owner);
     const work = task ?? this.#options.units()[0].get(owner)?.desired;
@@ -229,7 +237,7 @@ export class CellSecrets {
     return values;
   }
 
-  /** One container that fails holds up no other. The error makes the loop try again. */
+  /** A failure for one container does not block the others. It is rethrown at the end, so the loop retries. */
   async #pass(): Promise<void> {
     const [instances, tasks] = this.#options.units();
     if (!instances.hasListed) return;

@@ -1,4 +1,4 @@
-/** The port to where a cell keeps secrets: files in the memory of the host, which outlive the agent but not the host. */
+/** The interface to a cell's secret storage: in-memory files that survive an agent restart but not a reboot. */
 import type { DirectoryEntry } from '../../base/directory-archive.ts';
 
 export interface FileAccess {
@@ -7,24 +7,24 @@ export interface FileAccess {
   readonly mode: number;
 }
 
-/** `owner` is the instance guid of a container, or the attempt of a task. Nothing waits, because no disk is involved. */
+/** `owner` is a container's instance GUID or a task attempt. Methods are synchronous because there is no disk I/O. */
 export interface SecretDirectory {
   owners(): string[];
-  /** Undefined: there is no such file. */
+  /** Returns undefined if the file does not exist. */
   read(owner: string, name: string): Uint8Array | undefined;
   /**
-   * An existing file stays the same file, so that a container that has mounted it sees the new content. Throws with the
-   * reason when this host has no room in memory.
+   * Writes in place, so a container that mounts the file sees the new content. Throws if the in-memory file system is
+   * full.
    */
   write(owner: string, name: string, content: Uint8Array, access?: FileAccess): void;
-  /** Replaces a directory with what `unpackDirectory` gave. `access` wins over the owners of the entries. */
+  /** Replaces a directory with entries from `unpackDirectory`. `access` overrides their ownership. */
   writeFolder(
     owner: string,
     name: string,
     entries: readonly DirectoryEntry[],
     access: Omit<FileAccess, 'mode'>,
   ): void;
-  /** The content of each file below a directory. Undefined: there is no such directory. */
+  /** Returns the contents of every file under a directory, or undefined if it does not exist. */
   readFolder(owner: string, name: string): Uint8Array[] | undefined;
   /** The path on the host. */
   pathOf(owner: string, name: string): string;

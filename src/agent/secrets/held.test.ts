@@ -1,4 +1,4 @@
-/** What the log of a container shows of its secrets. They are real files in a tmpfs. */
+/** Tests secret masking in container logs, using real files in a tmpfs. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -6,7 +6,7 @@ import type { SecretUse } from '../../model/secret.ts';
 import { secretDirectory } from '../host/secret-directory.ts';
 import { type Fetched, HeldSecrets } from './held.ts';
 
-/** The next agent has only the files of this one. */
+/** Masks `text` using only the saved files, as a restarted agent would. */
 function shown(text: string, use: Partial<SecretUse>, value: string, more: Partial<Fetched> = {}): string {
   const dataDir = mkdtempSync('/dev/shm/skep-test-');
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
@@ -22,11 +22,11 @@ function shown(text: string, use: Partial<SecretUse>, value: string, more: Parti
 
 const variables = 'SMTP_PASSWORD=hunter2\nDB=shop\n';
 
-test('the values in a file of variables are hidden one by one', () => {
+test('masks each value in an env file separately', () => {
   expect(shown('shop: hunter2', {}, variables)).toBe('shop: [secret s]');
 });
 
-test('the files of a directory are hidden, but not what a link in it leads to', () => {
+test('masks the files in a secret directory without following symlinks', () => {
   const entry = (path: string, text: string, kind: 'file' | 'symlink' = 'file') =>
     ({ path, kind, mode: 0o444, content: Buffer.from(text) }) as const;
   const entries = [
@@ -45,11 +45,11 @@ test.each([
   ['HOST', 'worker', 'shop worker eu-7'],
   ['REGION', 'eu-7', 'shop worker [secret s]'],
   ['POSTGRES_PASSWORD', 'shop', '[secret s] worker eu-7'],
-])('%s=%s in .env leaves of the log: %s', (ref, value, left) => {
+])('with %s=%s in .env, the log shows: %s', (ref, value, left) => {
   expect(shown('shop worker eu-7', { ref }, value)).toBe(left);
 });
 
-test('a name stays hidden when it is a secret file, or a secret of no application', () => {
+test('still masks an application name in a secret file, or in a secret outside any application', () => {
   expect(shown('shop', {}, 'shop')).toBe('[secret s]');
   expect(shown('shop', { ref: 'DB' }, 'shop', { names: undefined })).toBe('[secret s]');
 });

@@ -1,6 +1,6 @@
 /**
- * The secrets and files of one container and its sidecars. Each value is a file, named by its place in the list of uses. A note beside
- * them tells the next agent what they are.
+ * The secrets and files of one container and its sidecars. Each value is a file named after its index in the list of
+ * uses. A `note` file describes them for the next agent.
  */
 
 import { isUtf8 } from 'node:buffer';
@@ -15,7 +15,7 @@ import { isPlainSetting, withoutPlainSettings } from './core/plain-settings.ts';
 import type { FileAccess, SecretDirectory } from './directory.ts';
 
 const noteSchema = z.object({
-  /** What is hidden in the output of the container. */
+  /** The secrets to mask in the container's output. */
   hidden: z.array(
     z.object({
       file: z.string(),
@@ -25,13 +25,13 @@ const noteSchema = z.object({
       domains: z.array(z.string()).readonly().optional(),
     }),
   ),
-  /** The names of its application and of the services in that. */
+  /** The names of the application and its services. */
   names: z.array(z.string()).optional(),
-  /** The stamp of the assignment that the files follow. */
+  /** The stamp of the assignment that the files reflect. */
   stamp: z.string().optional(),
-  /** The stamp of the first values that it got. It has lost any that were before them. */
+  /** The stamp of the first values fetched. Any earlier values are unknown. */
   firstStamp: z.string().optional(),
-  /** Signals that the containers have yet to get: `SIGHUP`, or `SIGHUP proxy` for a sidecar. */
+  /** Pending signals: `SIGHUP`, or `SIGHUP proxy` for a sidecar. */
   owed: z.array(z.string()),
 });
 type Note = z.infer<typeof noteSchema>;
@@ -40,31 +40,31 @@ const spelledSchema = z.array(
   z.object({ kind: z.string(), name: z.string(), text: z.string(), isRef: z.boolean() }),
 );
 
-/** Linux starts no program with a longer `NAME=VALUE`. */
+/** Linux refuses to start a program with a longer `NAME=VALUE`. */
 const variableMaxBytes = 131_071;
 
 const replacedMax = 9;
 
 export interface Fetched {
-  /** Its place in the list of uses. */
+  /** Index in the list of uses. */
   readonly at: number;
   readonly use: KnownUse;
   readonly value: Uint8Array;
-  /** For a secret of an application: the names of that and of its services. */
+  /** For an application's secret, the names of the application and its services. */
   readonly names?: readonly string[] | undefined;
   /** The hostnames of that application's routes. */
   readonly domains?: readonly string[] | undefined;
-  /** What is in it, if it is a directory. */
+  /** The contents, if the secret is a directory. */
   readonly entries?: readonly DirectoryEntry[] | undefined;
 }
 
 export class HeldSecrets {
   readonly #directory: SecretDirectory;
   readonly #owner: string;
-  /** It is written last, so without it the files are not complete. */
+  /** Written last, so its absence means the files are incomplete. */
   #note: Note | undefined;
   #spelled: readonly Hidden[] = [];
-  /** By file: older values than the one before, whose lines the store of logs may not have read yet. */
+  /** Values older than the previous one, by file. The log store may not have read their lines yet. */
   readonly #replaced = new Map<string, string[]>();
   #hide: Hide | undefined;
 
@@ -74,16 +74,16 @@ export class HeldSecrets {
     try {
       this.#note = noteSchema.parse(JSON.parse(this.#read('note').toString()));
     } catch {
-      // The cell asks for the values again.
+      // Without a valid note, the cell fetches the values again.
     }
     try {
       this.#spelled = spelledSchema.parse(JSON.parse(this.#read('spelled').toString()));
     } catch {
-      // Most definitions spell out no password.
+      // Most definitions contain no literal passwords.
     }
   }
 
-  /** The log of a container outlives its assignment, so the passwords of its definition are noted too. */
+  /** Saves the definition's literal passwords, because a container's log outlives its assignment. */
   noteSpelled(spelled: readonly Hidden[]): void {
     if (this.#spelled.length > 0) return;
     this.#spelled = spelled;
@@ -91,7 +91,8 @@ export class HeldSecrets {
     try {
       this.#directory.write(this.#owner, 'spelled', Buffer.from(JSON.stringify(spelled)));
     } catch {
-      // A container without secrets also starts on a host without a tmpfs. This agent still knows them.
+      // A container without secrets must start even on a host without a tmpfs. The passwords stay in this agent's
+      // memory.
     }
   }
 
@@ -128,14 +129,16 @@ export class HeldSecrets {
     this.#save({ hidden, names, stamp, firstStamp: stamp, owed: [] });
   }
 
-  /** Returns the signals to send. They are noted first, so that an agent that dies here loses none. */
+  /**
+   * Writes changed values and returns the signals to send. The signals are saved first, so they survive an agent crash.
+   */
   rewrite(values: readonly Fetched[]): readonly string[] {
     const before = this.#note?.owed ?? [];
     const changed = values.filter(({ at, value }) => !this.#read(`${at}`).equals(value));
     const owed = [...new Set([...before, ...changed.flatMap(({ use }) => signalOf(use))])];
     this.#save({ hidden: [], ...this.#note, owed });
     for (const one of changed) {
-      // The log may still have the value before.
+      // The log may still contain the previous value.
       if (one.use.kind === 'secret') this.#keepOld(`${one.at}`);
       this.#write(one);
     }
@@ -146,7 +149,7 @@ export class HeldSecrets {
     this.#save({ hidden: [], ...this.#note, stamp, owed: [] });
   }
 
-  /** The container with its mounts and variables. */
+  /** Returns the spec with its secret mounts and variables added. */
   addTo(spec: ContainerSpec, uses: readonly KnownUse[]): ContainerSpec {
     const { sidecar } = spec.identity;
     const secretsStamp = this.firstStamp;
@@ -176,7 +179,7 @@ export class HeldSecrets {
     };
   }
 
-  /** Puts the values in the place of their references. */
+  /** Returns a function that replaces references with their values. */
   filler(uses: readonly KnownUse[], sidecar: string | undefined): (text: string) => string {
     const values = new Map(
       uses.flatMap((use, at) =>
@@ -205,7 +208,7 @@ export class HeldSecrets {
   }
 
   remove(): void {
-    // Somebody may still be reading the end of the log.
+    // Cache the masking function, since a client may still be reading the log.
     this.hider();
     this.#directory.remove(this.#owner);
   }
@@ -216,7 +219,7 @@ export class HeldSecrets {
     this.#directory.write(this.#owner, `${file}.old`, this.#read(file));
   }
 
-  /** The value and those before it, or the files of a directory. */
+  /** Returns a secret's current and previous values, or its file contents if it is a directory. */
   #textsOf(file: string): string[] {
     const files = this.#directory.readFolder(this.#owner, `${file}.d`)?.filter((one) => isUtf8(one));
     const values = files ?? [this.#read(file), this.#read(`${file}.old`)];
@@ -252,13 +255,13 @@ function isHarmless({ use: { ref }, value, names, domains = [] }: Fetched, work:
   return (names.includes(text) || isPlainSetting(ref, text, domains)) && !isPasswordRef(ref, work);
 }
 
-/** Without an owner everybody in the container may read it, because many programs give up root. */
+/** With no owner set, the file is world-readable in the container, because many programs drop root. */
 function accessOf({ uid, gid, mode }: KnownUse): FileAccess {
   const usual = (uid ?? gid) === undefined ? '0444' : '0440';
   return { uid, gid, mode: Number.parseInt(mode ?? usual, 8) };
 }
 
-/** The engine would refuse it too, but with the value in its answer. */
+/** Validates the value here, because the engine's error message would include it. */
 function variableOf(use: KnownUse, value: Buffer): string {
   const isText = isUtf8(value) && !value.includes(0);
   if (isText && Buffer.byteLength(`${use.env ?? use.ref}=`) + value.length <= variableMaxBytes)

@@ -1,4 +1,4 @@
-/** A host that restarts forgets the secrets of its containers, but keeps their logs. */
+/** Tests log masking after a reboot, which erases containers' secrets but keeps their logs. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -41,7 +41,7 @@ async function fixture() {
       world.startAgent();
       await clock.advance(10_000);
     },
-    /** @param attempt absent: the container of web/0 that crashed */
+    /** @param attempt defaults to the crashed container of web/0 */
     async log(attempt?: string) {
       const of = attempt
         ? { instanceGuid: attempt, previous: false }
@@ -57,7 +57,7 @@ async function fixture() {
 test.each([
   [withSecret, 'got [secret db]'],
   [withPassword, 'got [variable PASSWORD]'],
-])('the cell learns again what to hide while it runs the same definition: %#', async (lrp, line) => {
+])('masks the log after a reboot if the cell still runs the same definition: %#', async (lrp, line) => {
   const world = await fixture();
   await world.crash(lrp);
   world.servers.claim('web');
@@ -70,7 +70,7 @@ test.each([
   [withSecret, refusal],
   [withPassword, refusal],
   [{}, /got value of db/],
-])('without the definition it shows only a log that had nothing to hide: %#', async (lrp, answer) => {
+])('without the definition, serves a log only if it has nothing to mask: %#', async (lrp, answer) => {
   const world = await fixture();
   await world.crash(lrp);
   world.servers.desire({ guid: 'other', image: 'app' });
@@ -78,7 +78,7 @@ test.each([
   expect(await world.log()).toMatch(answer);
 });
 
-test('the log of a task that has ended is refused until a server gives its secret again', async () => {
+test("withholds a finished task's log until its secret can be fetched again", async () => {
   const world = await fixture();
   const { servers } = world;
   servers.keepsFailures = true;
@@ -101,7 +101,7 @@ test.each([
   [withSecret, 'secrets'],
   [withPassword, 'passwords'],
   [{}, undefined],
-])('a label of the container says what its log must hide: %#', async (lrp, hides) => {
+])('labels a container with what its log must mask: %#', async (lrp, hides) => {
   const world = await fixture();
   world.servers.task({ guid: 'job', image: 'app', ...lrp });
   await world.until(() => world.runtime.running().length === 1);
@@ -112,7 +112,7 @@ test.each([
 test.each([
   ['1', /got \[secret db\]/],
   ['2', /cannot mask the secrets.*has changed since/],
-])('a host that restarts cannot hide a value that a signal has replaced: stamp %s', async (stamp, answer) => {
+])('after a reboot, withholds the log only if the secret was rotated: stamp %s', async (stamp, answer) => {
   const world = await fixture();
   const { servers } = world;
   servers.secretsStamp = '1';
@@ -122,11 +122,11 @@ test.each([
   servers.claim('web');
   await world.until(() => servers.actual('web').state === 'RUNNING');
   await world.restartHost();
-  // The second time the cell has the newest values already.
+  // On the second read, the cell already has the latest values.
   for (const _time of [1, 2]) expect(await world.log()).toMatch(answer);
 });
 
-test('a value stays hidden when several signals have replaced it', async () => {
+test('keeps masking a value after several rotations', async () => {
   const world = await fixture();
   const { servers } = world;
   servers.secretsStamp = '1';
@@ -142,7 +142,7 @@ test('a value stays hidden when several signals have replaced it', async () => {
   expect(await world.log(instanceGuid)).toContain('got [secret db]');
 });
 
-test('a label names the application of a log, also without service addresses', async () => {
+test('labels a log with its application, even without service addresses', async () => {
   const world = await fixture();
   await world.crash({ domain: 'shop' });
   const read = [...world.runtime.containers.values()].map(({ spec }) => identityOf(labelsOf(spec.identity)));

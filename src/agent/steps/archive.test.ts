@@ -80,15 +80,15 @@ describe.each([
       ['a', 'b'].map((name) => ({ name, content: Buffer.alloc(600_000) })),
       'limit of 1 MiB',
     ],
-  ])('refuses %s', (_what, entries, words) => expect(unpacked(archiveOf(entries))).rejects.toThrow(words));
+  ])('rejects %s', (_what, entries, words) => expect(unpacked(archiveOf(entries))).rejects.toThrow(words));
 
-  test('refuses one that is cut short', async () => {
+  test('rejects a truncated archive', async () => {
     const whole = await archiveOf([{ name: 'a', content: Buffer.alloc(5_000, 'skep') }]);
     await expect(unpacked(whole.subarray(0, whole.length / 2))).rejects.toThrow('the archive is damaged');
   });
 });
 
-test('a hard link must name a file of the archive, and a device is refused', async () => {
+test('rejects devices, and hard links that do not point to a file in the archive', async () => {
   const hard = (linkname: string): Entry[] => [{ name: 'a' }, { name: 'b', type: 'link', linkname }];
   expect(await unpacked(tarOf(hard('./a')))).toEqual(['a 644 0', 'b 644 0 a']);
   expect(await unpacked(tarOf([{ name: 'b' }, ...hard('./b')]))).toEqual(['b 644 0', 'a 644 0']);
@@ -102,7 +102,7 @@ test('a hard link must name a file of the archive, and a device is refused', asy
   );
 });
 
-test('what hides its size is refused too', async () => {
+test('rejects archives that understate their size', async () => {
   const content = Buffer.alloc(5 * 2 ** 20);
   await expect(unpacked(zipOf([{ name: 'a', content, size: 10 }]))).rejects.toThrow('too many bytes');
   await expect(unpacked(gzipSync(Buffer.concat([await tarOf([{ name: 'a' }]), content])))).rejects.toThrow(
@@ -110,7 +110,7 @@ test('what hides its size is refused too', async () => {
   );
 });
 
-test('a page of HTML and a compressed text are no archives', async () => {
+test('rejects an HTML page and gzipped plain text', async () => {
   await expect(unpacked(Buffer.from('<html>'))).rejects.toThrow('not a tar, tgz or zip');
   for (const times of [1, 200])
     await expect(unpacked(gzipSync('text'.repeat(times)))).rejects.toThrow('does not contain a tar');
@@ -120,11 +120,11 @@ test.each([
   ['xz', 'fd377a585a00'],
   ['bzip2', '425a6839'],
   ['zstd', '28b52ffd'],
-])('an archive of %s is named as such', (name, head) =>
+])('reports %s as an unsupported compression format', (name, head) =>
   expect(unpacked(Buffer.from(head, 'hex'))).rejects.toThrow(`compressed with ${name}`),
 );
 
-test.each([0xff, 0x39])('a directory with a damaged size is refused: %d', async (byte) => {
+test.each([0xff, 0x39])('rejects a directory entry with a corrupt size: %d', async (byte) => {
   const tar = await tarOf([{ name: 'a', type: 'directory' }, { name: 'a/b' }]);
   tar.fill(' ', 148, 156)[124] = byte;
   const sum = tar.subarray(0, 512).reduce((all, one) => all + one);
@@ -132,7 +132,7 @@ test.each([0xff, 0x39])('a directory with a damaged size is refused: %d', async 
   await expect(unpacked(tar)).rejects.toThrow('the archive is damaged');
 });
 
-test.each(['gnu', 'pax'])('a sparse file of a %s tar is named as such', async (format) => {
+test.each(['gnu', 'pax'])('reports a sparse file in a %s tar as unsupported', async (format) => {
   const make = `truncate -s 1M holes && echo x >>holes && tar cS --format=${format} holes`;
   await expect(unpacked(execFileSync('sh', ['-c', make], { cwd: directory }))).rejects.toThrow(
     'without --sparse',
@@ -142,8 +142,11 @@ test.each(['gnu', 'pax'])('a sparse file of a %s tar is named as such', async (f
 test.each([
   [8, 1, 'is password-protected'],
   [10, 12, 'other than deflate'],
-])('a sound zip that Skep cannot read is not called damaged: byte %d', async (at, value, words) => {
-  const zip = await zipOf([{ name: 'a', content: 'x' }]);
-  zip[zip.indexOf('PK\x01\x02') + at] = value;
-  await expect(unpacked(zip)).rejects.toThrow(new RegExp(`^"a" in the archive .*${words}`));
-});
+])(
+  'reports a valid zip with an unsupported feature as such, not as damaged: byte %d',
+  async (at, value, words) => {
+    const zip = await zipOf([{ name: 'a', content: 'x' }]);
+    zip[zip.indexOf('PK\x01\x02') + at] = value;
+    await expect(unpacked(zip)).rejects.toThrow(new RegExp(`^"a" in the archive .*${words}`));
+  },
+);

@@ -1,4 +1,4 @@
-/** Reads tar, tgz and zip, and writes the entries that may be unpacked as a plain tar. */
+/** Reads tar, tgz and zip archives, and repacks the permitted entries as a plain tar. */
 import { createReadStream } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { pipeline, Readable } from 'node:stream';
@@ -13,7 +13,7 @@ import { StepError } from './core/step-error.ts';
 
 interface Found extends ArchiveEntry {
   readonly mtime: Date | undefined;
-  /** It must be read to its end before the next entry comes. */
+  /** Must be fully consumed before the next entry is read. */
   readonly content: AsyncIterable<Buffer>;
 }
 
@@ -50,13 +50,13 @@ async function* tarEntries(file: string, isCompressed: boolean): AsyncGenerator<
       // tar-stream has no name for the type that GNU tar gives a sparse file.
       const isSparse = type === null || Object.keys(pax ?? {}).some((key) => key.startsWith('GNU.sparse.'));
       const kind = isSparse ? 'sparse' : type === 'contiguous-file' ? 'file' : `${type}`;
-      // tar-stream would wait for ever for the end of such an entry.
+      // tar-stream would wait forever for the end of such an entry.
       if (type === 'directory' ? size !== 0 : !Number.isSafeInteger(size) || size < 0)
         throw new Error('an entry has an invalid size');
       yield { name, type: kind, size, mode, target: linkname ?? undefined, mtime, content: entry };
     }
   } catch (error) {
-    // Only the errors of gzip have a code.
+    // Only gzip errors have a code.
     if (!isCompressed || hasEntry || (error as NodeJS.ErrnoException).code !== undefined || read > allowed)
       throw error;
     throw new StepError('it is a gzip file, but does not contain a tar archive');
@@ -69,7 +69,7 @@ type TarHeader = Headers & { readonly pax?: object | null };
 
 const unixTypes: Readonly<Record<number, string>> = { 0: 'file', 4: 'directory', 8: 'file', 10: 'symlink' };
 
-/** yauzl checks the size of an entry, but not its sum. */
+/** yauzl verifies an entry's size, but not its checksum. */
 async function* zipContent(zip: ZipFile, entry: Entry): AsyncGenerator<Buffer> {
   let sum = 0;
   const stream = await promisify<Entry, Readable>(zip.openReadStream.bind(zip))(entry);
@@ -93,7 +93,7 @@ async function* zipEntries(file: string): AsyncGenerator<Found> {
     for (let entry = await nextOf(zip); entry !== undefined; entry = await nextOf(zip)) {
       const isUnix = [3, 19].includes(entry.versionMadeBy >> 8);
       const mode = isUnix ? entry.externalFileAttributes >>> 16 : 0;
-      // Programs on Unix write UTF-8 without saying so.
+      // Unix programs write UTF-8 names without setting the flag.
       const flags = entry.generalPurposeBitFlag | (isUnix ? 0x800 : 0);
       const name = yauzl.getFileNameLowLevel(flags, entry.fileNameRaw, entry.extraFields, isUnix);
       if (entry.isEncrypted()) throw wrong(name, 'is password-protected, which is not supported');
@@ -121,7 +121,7 @@ async function* zipEntries(file: string): AsyncGenerator<Found> {
 
 const otherCompressions = { xz: '\xfd7zXZ', bzip2: 'BZh', zstd: '\x28\xb5\x2f\xfd' };
 
-/** The first bytes decide, because a URL need not end with a name. */
+/** Detects the format from the magic bytes, because a URL may have no file name. */
 async function entriesOf(file: string): Promise<AsyncGenerator<Found>> {
   await using handle = await open(file);
   const head = (await handle.read(Buffer.alloc(512))).buffer.toString('latin1');
@@ -152,7 +152,7 @@ async function skip({ content }: Found, signal: AbortSignal): Promise<void> {
   for await (const _chunk of content) signal.throwIfAborted();
 }
 
-/** Reads all of it, and returns its directories. Throws `StepError` with the reason when it may not be unpacked. */
+/** Validates the whole archive and returns its directories. Throws `StepError` if it cannot be extracted safely. */
 export async function checkArchive(unpacking: Unpacking): Promise<string[]> {
   let entries = 0;
   try {
@@ -168,7 +168,7 @@ export async function checkArchive(unpacking: Unpacking): Promise<string[]> {
   }
 }
 
-/** The largest time that a header of tar has room for. */
+/** The latest timestamp that fits in a tar header. */
 const latestMs = (2 ** 31 - 1) * 1_000;
 
 /** The entries of an archive that `checkArchive` has accepted, without owners. */

@@ -1,9 +1,9 @@
-/** What an agent does with the containers that sent the callbacks of an earlier one. */
+/** Tests cleanup of the callback containers left by a previous agent. */
 import { expect, test } from 'vitest';
 import { cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import { SkepError } from '../../base/core/errors.ts';
 
-test('the next agent removes the helper container of a callback, also after a failed try', async () => {
+test('a restarted agent removes a leftover callback container, retrying after a failure', async () => {
   const stepHost = { isUsable: () => true, tools: () => Promise.reject(new Error('no steps here')) };
   const world = await cellWorld({ stepHost });
   const { runtime, servers } = world;

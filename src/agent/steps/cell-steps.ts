@@ -1,4 +1,4 @@
-/** The containers of this cell that have steps. Most cells have none, so the code that runs them is loaded late. */
+/** Manages this cell's containers that have steps. Most cells have none, so the step runner is loaded lazily. */
 import { pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type CellPresence, stepsMax } from '../../model/cell.ts';
@@ -17,7 +17,7 @@ const pruneEveryMs = 600_000;
 interface Followed {
   readonly container: Container;
   readonly stop: AbortController;
-  /** The steps that run, for people. */
+  /** Names of the running steps, for display. */
   now?: string | undefined;
 }
 
@@ -44,7 +44,7 @@ export class CellSteps {
     return this.#host?.isUsable() === true;
   }
 
-  /** The container with what its steps need. */
+  /** Returns the spec with the step runner added, if the workload has steps. */
   async addTo(spec: ContainerSpec, work: Work, signal: AbortSignal): Promise<ContainerSpec> {
     return hasSteps(work) ? await (await this.#tools()).withRunner(spec, signal) : spec;
   }
@@ -59,7 +59,7 @@ export class CellSteps {
     this.#followed.set(container.id, followed);
     let wasReady = false;
     const onNext = ({ open, isReady }: Next): void => {
-      // The steps of a ready instance may run for months, and are no news.
+      // A ready instance's steps may run for months, so they are not reported.
       const isNews = open.length > 0 && !(isReady && container.identity.kind === 'lrp');
       followed.now = isNews ? open.map(({ name }) => name).join(', ') : undefined;
       if (isReady && !wasReady) onReady();
@@ -68,7 +68,7 @@ export class CellSteps {
     void this.#run(followed, work, onNext).finally(() => this.#followed.delete(container.id));
   }
 
-  /** No further step begins. The stop signal of the container reaches those that run. */
+  /** Stops launching new steps. Running steps receive the container's stop signal. */
   leave(containerId: string): void {
     this.#followed.get(containerId)?.stop.abort();
   }
@@ -83,8 +83,8 @@ export class CellSteps {
   }
 
   /**
-   * Why the steps of an ended container failed. Undefined: they did not.
-   * @param cause what the container itself says
+   * Returns why an exited container's steps failed, or undefined if they did not.
+   * @param cause the exit cause derived from the container itself
    */
   async failureOf(
     container: Container,
@@ -102,7 +102,8 @@ export class CellSteps {
   }
 
   /**
-   * Sends requests as the container of a task would, also when that has ended. `use` has two minutes.
+   * Sends requests with a task's network rules, even after its container has exited. `use` must finish within two
+   * minutes.
    */
   async httpAs<T>(task: Task, signal: AbortSignal, use: (send: SendHttp) => Promise<T>): Promise<T> {
     const tools = await this.standInTools();
@@ -110,16 +111,16 @@ export class CellSteps {
     return await runWithStandIn({ cell: this.#cell(), tools, task, signal }, use);
   }
 
-  /** The tools to make a container of `standInOwner`. */
+  /** Returns the tools for creating a stand-in container, after removing leftover ones. */
   async standInTools(): Promise<StepTools> {
     const removed = this.removeLeftStandIns();
-    // From now on, a running stand-in may be one of this agent, so no new removal begins.
+    // From now on a running stand-in may belong to this agent, so no new cleanup may start.
     this.#hasSent = true;
     await Promise.all([removed, this.#leftRemoved]);
     return await this.#tools();
   }
 
-  /** Removes the containers of `standInOwner` that a killed agent has left. It acts once, and again after a failure. */
+  /** Removes stand-in containers left by a killed agent. Runs only once, unless it fails. */
   async removeLeftStandIns(): Promise<void> {
     if (this.#host === undefined || this.#hasSent) return;
     const cell = this.#cell();
@@ -166,7 +167,7 @@ export class CellSteps {
     if (cell.clock.monotonic() - this.#prunedAt < pruneEveryMs) return;
     this.#prunedAt = cell.clock.monotonic();
     try {
-      // A saved progress that is there before the list was made belongs to a container in it, or to none.
+      // Read the saved progress before listing containers, so a new container's progress is never pruned.
       const known = await progress.containers();
       const ids = new Set(
         (await cell.runtime.list({ ...cell.owner(), signal: cell.signal })).map(({ id }) => id),

@@ -1,7 +1,7 @@
 /**
- * HTTP as a container. A process in the container only connects and passes bytes on. The agent speaks TLS and HTTP over
- * that, so the container never sees more of a URL than its host and port. The proxy of the host is not used: it would lead
- * around the container's egress rules.
+ * Sends HTTP requests from inside a container. A process there only connects and relays bytes. The agent handles TLS
+ * and HTTP, so the container is given only the URL's host and port. The host's proxy is not used, since it would bypass
+ * the container's egress rules.
  */
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
@@ -18,17 +18,17 @@ import type { Runner } from './runner.ts';
 
 function parsed(text: string): URL {
   const url = URL.parse(text);
-  // nc would take a leading dash for an option.
+  // nc would treat a leading dash as an option.
   if (url !== null && /^https?:$/.test(url.protocol) && !url.hostname.startsWith('-')) return url;
   throw new StepError('its URL is not a valid HTTP or HTTPS URL');
 }
 
-/** The message of a library might quote the request, so only its code is used. */
+/** A library's error message might quote the request, so only its code is used. */
 const codeOf = (error: unknown): string | undefined => (error as NodeJS.ErrnoException | undefined)?.code;
 
 type Frames = AsyncIterator<{ readonly stream: 'stdout' | 'stderr'; readonly data: Uint8Array }>;
 
-/** Returns the bytes that came with the sign of the connection. */
+/** Waits for the `+` that signals a connection, and returns any bytes that arrived with it. */
 async function connected(frames: Frames, { host }: URL): Promise<Uint8Array> {
   let said = '';
   for (let next = await frames.next(); next.done !== true; next = await frames.next()) {
@@ -55,7 +55,7 @@ function socketOf(process: ProcessStream, frames: Frames, onBytes: () => void): 
     },
     write(chunk: Buffer, _encoding, done) {
       onBytes();
-      // A server may answer and close before it has read all. The reading side then says what happened.
+      // A server may respond and close before reading the whole request. The read side reports the outcome.
       process.write(chunk).then(
         () => done(),
         () => undefined,
@@ -93,7 +93,7 @@ function answerOf(
       path: url.pathname + url.search,
       headers: { host: url.host, 'user-agent': 'skep', ...headers },
       ...login,
-      // CGI scripts end lines without CR. A connection has one request, so no second answer can be smuggled in.
+      // CGI scripts end lines without CR. Each connection carries one request, so response smuggling is not possible.
       insecureHTTPParser: true,
       createConnection: () => socket as Socket,
     });
@@ -153,7 +153,7 @@ export function containerHttp(runner: Pick<Runner, 'start'>, clock: Clock, conta
         headers: answer.headers,
         body: bodyOf(answer, url),
       });
-      // An answer without a length seems whole when this side has cut it off.
+      // A response without a length looks complete even if this side aborted it.
       signal.throwIfAborted();
       return result;
     } catch (error) {

@@ -1,4 +1,4 @@
-/** Keeps downloaded archives on the cell. Whoever uses one has a hard link to it, so it may be removed at any time. */
+/** Caches downloaded archives on the cell. Readers hold hard links, so entries can be evicted at any time. */
 import { hash } from 'node:crypto';
 import { link, readdir, readFile, rm, stat, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { writeDurably } from '../../base/durable.ts';
 
 const validatorsSchema = z.object({ 'if-none-match': z.string(), 'if-modified-since': z.string() }).partial();
 
-/** The headers with which a server can say that an archive is still the same. */
+/** Conditional request headers for revalidating a cached archive. */
 export type Validators = Readonly<Record<string, string>>;
 
 export const unusedMaxMs = 7 * 86_400_000;
@@ -25,11 +25,11 @@ export class DownloadCache {
     this.#clock = clock;
   }
 
-  /** No name of a file shows a URL. */
+  /** Hashed, so that file names do not reveal URLs. */
   static keyOf = (application: string, url: string, checksum = ''): string =>
     hash('sha256', JSON.stringify([application, url, checksum.toLowerCase()]));
 
-  /** Links the archive to `file`. Undefined: it is not here. */
+  /** Hard-links the cached archive to `file`. Returns undefined on a cache miss. */
   async take(key: string, file: string): Promise<Validators | undefined> {
     const path = join(this.#directory, key);
     try {
@@ -42,7 +42,7 @@ export class DownloadCache {
     }
   }
 
-  /** @param file is on the disk already */
+  /** @param file must already be synced to disk */
   async put(key: string, file: string, validators: Validators): Promise<void> {
     const path = join(this.#directory, key);
     await this.remove(key);
@@ -57,7 +57,7 @@ export class DownloadCache {
     for (const name of [`${key}.json`, key]) await rm(join(this.#directory, name), { force: true });
   }
 
-  /** Removes those that were not used for the longest time. */
+  /** Evicts the least recently used archives. */
   async trim(maxBytes = this.#maxBytes): Promise<void> {
     const keys = (await readdir(this.#directory)).filter((name) => !name.includes('.'));
     const found = await Promise.all(

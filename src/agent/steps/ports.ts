@@ -1,16 +1,16 @@
-/** What a cell needs to run steps in its containers, and to send requests as they would. */
+/** Interfaces for running steps in containers and sending requests on their behalf. */
 import type { DownloadStep, RunStep, UploadStep } from '../../model/step-tree.ts';
 import type { ContainerSpec } from '../core/container.ts';
 import type { Line } from './core/tree.ts';
 
 export interface HttpRequest {
-  /** No error quotes more of it than its host and port. A login in it is sent as basic authentication. */
+  /** Errors quote only the host and port. Embedded credentials are sent as basic authentication. */
   readonly url: string;
   readonly method: 'GET' | 'POST' | 'PUT';
   readonly headers?: Readonly<Record<string, string>>;
   /** A stream needs the header `content-length`. */
   readonly body?: Uint8Array | AsyncIterable<Uint8Array>;
-  /** It fails when no byte comes or goes for so long. */
+  /** The request fails if no bytes are transferred for this long. */
   readonly silenceMs: number;
   readonly signal: AbortSignal;
 }
@@ -22,9 +22,9 @@ export interface HttpAnswer {
 }
 
 /**
- * Sends one request, and follows no redirect. A process in the container resolves the name and connects, so the request
- * reaches only what the container may reach. It shows no certificate. The connection ends when `read` does.
- * Throws `HttpError` when the other side or the network fails.
+ * Sends one request, without following redirects or presenting a client certificate. A process in the container
+ * resolves the name and connects, so the container's network rules apply. The connection closes when `read` finishes.
+ * Throws `HttpError` on a peer or network failure.
  */
 export type SendHttp = <T>(request: HttpRequest, read: (answer: HttpAnswer) => Promise<T>) => Promise<T>;
 
@@ -42,13 +42,13 @@ export interface StepPlace extends InContainer {
 }
 
 export interface RunOptions {
-  /** All its output goes to standard error. */
+  /** Redirects all of the step's output to stderr. */
   readonly isAside: boolean;
-  /** It gets the signals that tell a program to reload, such as SIGHUP. */
+  /** Forwards reload signals, such as SIGHUP, to the step. */
   readonly reloads: boolean;
 }
 
-/** One text for each container, which outlives the agent. */
+/** Stores each container's serialized progress across agent restarts. */
 interface ProgressStore {
   read(containerId: string): Promise<string | undefined>;
   write(containerId: string, text: string): Promise<void>;
@@ -59,22 +59,25 @@ interface ProgressStore {
 /** A step that fails throws `StepError`. After any other error the same call may be made again. */
 export interface StepTools {
   readonly progress: ProgressStore;
-  /** The container with a first process that waits for steps. */
+  /** Returns the spec with an init process that waits for steps. */
   withRunner(spec: ContainerSpec, signal: AbortSignal): Promise<ContainerSpec>;
-  /** The container with a first process that only sleeps, for `http`. */
+  /** Returns the spec with an init process that only sleeps, for use with `http`. */
   asSleeper(spec: ContainerSpec, seconds: number): ContainerSpec;
   readonly emptyImage: Commands['emptyImage'];
-  /** Starts the process unless it has begun, and returns its exit status. When the signal aborts, it runs on. */
+  /**
+   * Starts the process unless it has already started, and returns its exit status. Aborting the signal leaves it
+   * running.
+   */
   run(place: StepPlace, step: RunStep, how: RunOptions): Promise<number>;
-  /** A process that has not begun then never does. */
+  /** Signals a step's process. If it has not started yet, it never will. */
   signal(place: StepPlace, name: 'TERM' | 'KILL'): Promise<void>;
   /** Returns the size of the archive in bytes. */
   download(place: StepPlace, step: DownloadStep): Promise<number>;
-  /** Returns the size of the file in bytes. It fails if an earlier call has begun to send it. */
+  /** Returns the file size in bytes. Fails if an earlier call already started the upload. */
   upload(place: StepPlace, step: UploadStep): Promise<number>;
   /** Writes to the log of the container. */
   say(place: InContainer, line: Line): Promise<void>;
-  /** The first process becomes the container's own command, or exits. Only the first call counts. */
+  /** Tells the init process to exec the container's own command, or to exit. Later calls are ignored. */
   end(place: InContainer, how: 'command' | number): Promise<void>;
   /** For a running container that was made by `withRunner` or `asSleeper`. */
   http(containerId: string): SendHttp;
@@ -83,7 +86,7 @@ export interface StepTools {
 export interface StepHost {
   /** Whether this host has a static busybox. */
   isUsable(): boolean;
-  /** Loads the code at its first use. Throws `InvalidConfig` with what the host lacks. */
+  /** Loads the step tools on first use. Throws `InvalidConfig` if the host lacks a prerequisite. */
   tools(): Promise<StepTools>;
 }
 
@@ -99,11 +102,11 @@ export interface Commands {
   }>;
   /** Makes sure that the engine has an image without files, and returns its name. */
   readonly emptyImage: (signal: AbortSignal) => Promise<string>;
-  /** Without its entrypoint. */
+  /** Returns the container's command without its entrypoint. */
   ofContainer(id: string, signal: AbortSignal): Promise<string[]>;
 }
 
-/** Under another name of the cell, a stand-in is in no list of the cell's work. */
+/** Stand-ins use a different cell ID, which keeps them out of the cell's workload lists. */
 export const standInOwner = ({
   clusterId,
   cellId,

@@ -37,8 +37,8 @@ export class Runner {
   }
 
   /**
-   * The output of a verb. Throws `StepError` with what the verb or the engine said when it fails, and another error when
-   * it was cut off without a word.
+   * Streams a verb's output. Throws `StepError` with the verb's or engine's message on failure, or another error if it
+   * failed without a message.
    */
   async *output(call: Call, ...words: readonly string[]): AsyncGenerator<Uint8Array> {
     const process = await this.start(call, words, call.input !== undefined);
@@ -56,13 +56,13 @@ export class Runner {
     const status = await process.exitCode;
     call.signal.throwIfAborted();
     if (status === 0) return await feeding;
-    // Docker prints it as output when it does not find the user.
+    // Docker reports an unknown user on stdout.
     const reason = (said || (status === 126 ? printed : '')).trim().replace(/\s+/g, ' ');
     if (reason !== '') throw new StepError(reason);
     throw new SkepError('Unavailable', `Skep's helper process in the container exited with status ${status}`);
   }
 
-  /** The same for a verb that prints one short line at most. */
+  /** Like `output`, for a verb that prints at most one short line. */
   async call(call: Call, ...words: readonly string[]): Promise<string> {
     let text = '';
     for await (const data of this.output(call, ...words))
@@ -71,7 +71,10 @@ export class Runner {
   }
 }
 
-/** tar stops reading at the end of an archive, so a write that fails is no error. Its status says whether all came. */
+/**
+ * Ignores failed writes, because tar stops reading at the end of an archive. Its exit status shows whether it got
+ * everything.
+ */
 async function feed(process: ProcessStream, input: AsyncIterable<Uint8Array>): Promise<void> {
   try {
     for await (const data of input) {

@@ -1,11 +1,11 @@
-/** A container that has the names and the network rules of a task, and only sleeps. Requests leave from it. */
+/** A sleeping container with a task's DNS settings and network rules, used to send requests on its behalf. */
 import { randomName } from '../../base/core/rng.ts';
 import type { Task } from '../../model/task.ts';
 import type { CellParts } from '../cell-parts.ts';
 import { taskSpec } from '../core/container-spec.ts';
 import { type SendHttp, type StepTools, standInOwner } from './ports.ts';
 
-/** After an agent has died, it ends by itself. The router holds its address for longer. */
+/** Lets the container exit on its own if the agent dies. The router holds its address for longer than this. */
 const lifeSeconds = 120;
 
 const program = { args: [], env: [], ports: [], dir: '/', user: '65534:65534', privileged: false };

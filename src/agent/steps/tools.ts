@@ -1,4 +1,4 @@
-/** Runs steps in real containers, with the host's static busybox. The agent loads this at its first use. */
+/** Runs steps in real containers using the host's static busybox. Loaded on first use. */
 import { hash } from 'node:crypto';
 import { chmod, mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ import { Runner } from './runner.ts';
 import { Transfers, transferLimits } from './transfers.ts';
 
 export interface ToolsOptions {
-  /** Where the agent keeps all that steps need. */
+  /** The agent's data directory for steps. */
   readonly directory: string;
   readonly busybox: string;
   readonly runtime: Pick<Runtime, 'exec'>;
@@ -99,7 +99,7 @@ export async function setUpStepTools(options: ToolsOptions): Promise<StepTools> 
   };
 }
 
-/** As the verb `run` takes them. */
+/** Formats a step's settings as arguments for the `run` verb. */
 const settingsOf = (
   { dir = '', resourceLimits, suppressLogOutput }: RunStep,
   { isAside, reloads }: RunOptions,

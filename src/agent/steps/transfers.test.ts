@@ -1,4 +1,4 @@
-/** Real HTTP on loopback. A socket of this process stands for the process that connects in a container. */
+/** Uses real HTTP on loopback. A local socket stands in for the process that connects from a container. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -93,7 +93,7 @@ function cell(limits: Partial<typeof transferLimits> = {}) {
 const archive = (name: string) => tarOf([{ name: 'file', content: `content ${name}` }]);
 const statuses = (path: string) => files.requestsOf(path).map(({ response }) => response.statusCode);
 
-test('[diego 35] the cache is by application, URL and sum, and follows what the server has', async () => {
+test('[diego 35] caches by application, URL and checksum, and revalidates with the server', async () => {
   const { download, unpacked } = cell();
   const url = files.serve('/a', await archive('one'));
   await Promise.all([download(url), download(url)]);
@@ -122,7 +122,7 @@ test("downloads, uploads and callbacks connect from the container, and not throu
   expect([['/a', '/up', '/done'].flatMap(statuses), proxy.requests]).toEqual([[200, 200, 200], []]);
 });
 
-test('a hit needs the same permission as a download', async () => {
+test('a cache hit requires the same access as a download', async () => {
   const { download, unpacked } = cell();
   const [url, checksum] = [files.serve('/a', await archive('one')), sumOf(await archive('one'))];
   await download(url, { checksum });
@@ -135,27 +135,30 @@ test('a hit needs the same permission as a download', async () => {
   expect(unpacked).toEqual(['content one', 'content one']);
 });
 
-test.each([true, false])('a damaged copy in the cache is fetched again; with a sum: %s', async (hasSum) => {
-  const { download, unpacked, left } = cell();
-  const whole = await archive('one');
-  const [url, checksum] = [files.serve('/a', whole), hasSum ? sumOf(whole) : undefined];
-  await download(url, { checksum });
-  writeFileSync(
-    join(directory, 'cache', left()[0] ?? ''),
-    hasSum ? await archive('rot') : whole.subarray(0, 515),
-  );
-  await download(url, { checksum });
-  await download(url, { checksum });
-  expect([statuses('/a'), [...new Set(unpacked)]]).toEqual([[200, 200, 304], ['content one']]);
-});
+test.each([true, false])(
+  'downloads again if the cached copy is corrupt (with checksum: %s)',
+  async (hasSum) => {
+    const { download, unpacked, left } = cell();
+    const whole = await archive('one');
+    const [url, checksum] = [files.serve('/a', whole), hasSum ? sumOf(whole) : undefined];
+    await download(url, { checksum });
+    writeFileSync(
+      join(directory, 'cache', left()[0] ?? ''),
+      hasSum ? await archive('rot') : whole.subarray(0, 515),
+    );
+    await download(url, { checksum });
+    await download(url, { checksum });
+    expect([statuses('/a'), [...new Set(unpacked)]]).toEqual([[200, 200, 304], ['content one']]);
+  },
+);
 
-test('the cache keeps its bound', async () => {
+test('the cache stays within its size limit', async () => {
   const { download, left } = cell({ cacheMb: 5_000 / 2 ** 20 });
   for (const name of ['a', 'b', 'c', 'd']) await download(files.serve(`/${name}`, await archive(name)));
   expect(left()).toHaveLength(2);
 });
 
-test('[diego 34] a wrong sum fails, and nothing is unpacked or kept', async () => {
+test('[diego 34] fails on a checksum mismatch without extracting or caching anything', async () => {
   const { download, unpacked, left } = cell();
   const checksum = sumOf(Buffer.from('other'), 'md5');
   await expect(download(files.serve('/a', await archive('one')), { checksum })).rejects.toThrow(
@@ -194,7 +197,7 @@ test('[diego 175] a server that misbehaves fails the download, and no error show
   expect(files.requestsOf('/busy')[0]?.headers.authorization).toBe(`Basic ${btoa('ann:s3cret')}`);
 });
 
-test('a server whose certificate the host does not trust gets no request', async () => {
+test('sends no request to a server with an untrusted certificate', async () => {
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', '-'];
   const pem = execFileSync('openssl', ['req', '-x509', ...key, '-subj', '/CN=files'], { stdio: 'pipe' });
   const secure = await fileServer({ key: pem, cert: pem });
@@ -208,7 +211,7 @@ test('a server that never answers fails the download', async () => {
   await expect(cell({ silenceMs: 30 }).download(url)).rejects.toThrow('sent nothing for 30ms');
 });
 
-test('a server that sends slowly without end fails the download', async () => {
+test('times out a download that trickles forever', async () => {
   const url = files.serve('/slow', (response) => {
     const timer = setInterval(() => response.write('x'), 5);
     response.on('close', () => clearInterval(timer));
@@ -216,7 +219,7 @@ test('a server that sends slowly without end fails the download', async () => {
   await expect(cell({ totalMs: 100 }).download(url)).rejects.toThrow('took longer than 100ms');
 });
 
-test('[diego 175] only some downloads run at once, and one that waits or fetches can be cancelled', async () => {
+test('[diego 175] limits concurrent downloads, and can cancel both queued and active ones', async () => {
   const { download } = cell({ atOnce: 1 });
   const [first, second] = [new AbortController(), new AbortController()];
   const fetching = download(
@@ -233,7 +236,7 @@ test('[diego 175] only some downloads run at once, and one that waits or fetches
   expect(files.requestsOf('/b')).toEqual([]);
 });
 
-test('a server that stalls leaves room for the downloads from another', async () => {
+test('a stalled server does not block downloads from another', async () => {
   const { download } = cell();
   const [other, stop] = [await fileServer(), new AbortController()];
   onTestFinished(() => other.close());
@@ -246,7 +249,7 @@ test('a server that stalls leaves room for the downloads from another', async ()
   await Promise.allSettled(stalled);
 });
 
-test('an upload is repeated after a status of 500, and not when nobody knows whether it arrived', async () => {
+test('retries an upload after status 500, but not when delivery is uncertain', async () => {
   const { upload } = cell();
   const url = files.serve('/up', (response) =>
     files.requestsOf('/up').length === 1 ? response.writeHead(500).end() : response.destroy(),
@@ -257,17 +260,17 @@ test('an upload is repeated after a status of 500, and not when nobody knows whe
   expect(files.requestsOf('/up')).toMatchObject([sent, sent]);
 });
 
-test('an answer whose lines end without CR counts, as for curl', async () => {
+test('accepts response lines without CR, as curl does', async () => {
   const url = files.serve('/cgi', (response) => response.socket?.end('HTTP/1.1 200 OK\r\n\n'));
   expect(await cell().upload(url)).toBe(6);
 });
 
-test('HTTPS to a port without TLS says so', async () => {
+test('gives a clear error for HTTPS to a port without TLS', async () => {
   const url = files.serve('/a', await archive('one')).replace('http:', 'https:');
   await expect(cell().download(url)).rejects.toThrow(`${files.host} responded without TLS`);
 });
 
-test('only a failed connection of a container with egress rules points at them', async () => {
+test('mentions egress rules only for a connection failure in a container that has them', async () => {
   const { download } = cell();
   const url = files.serve('/a', (response) => response.writeHead(403).end());
   const [blocked, refused] = await Promise.all(

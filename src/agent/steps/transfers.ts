@@ -1,4 +1,7 @@
-/** Downloads and uploads. The data waits in a file of the host, so it is checked before the container or a server gets any. */
+/**
+ * Downloads and uploads. Data is staged in a host file, so it is validated before the container or a server receives
+ * any.
+ */
 import { createHash, type Hash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { rm, stat, statfs } from 'node:fs/promises';
@@ -17,9 +20,9 @@ import type { HttpAnswer, SendHttp, StepPlace } from './ports.ts';
 import type { Runner } from './runner.ts';
 
 export const transferLimits = {
-  /** Downloads at the same time, and as many uploads. */
+  /** Maximum concurrent downloads. Uploads have a separate limit of the same size. */
   atOnce: 5,
-  /** So one server that stalls does not hold all places. */
+  /** Keeps one stalled server from occupying every slot. */
   atOnceByServer: 3,
   tries: 3,
   retryMs: 1_000,
@@ -46,7 +49,7 @@ interface Transfer extends StepPlace {
   readonly maxBytes: number;
 }
 
-/** The server has answered with a status that may pass. */
+/** The server returned a status that may be temporary. */
 class BusyError extends StepError {}
 
 const refusal = (url: string, status: number): StepError =>
@@ -57,7 +60,7 @@ function validatorsOf({ headers: { etag, 'last-modified': modified } }: HttpAnsw
   return typeof modified === 'string' ? { 'if-modified-since': modified } : {};
 }
 
-/** Without a sum, only TLS says that the archive is the right one. */
+/** Resolves a redirect. Without a checksum, only TLS authenticates the archive, so a downgrade to HTTP is rejected. */
 function redirected(url: string, location: string, { checksum }: DownloadStep): string {
   const next = URL.parse(location, url);
   if (next === null) throw new StepError(`${new URL(url).host} redirects to an invalid URL`);
@@ -68,7 +71,7 @@ function redirected(url: string, location: string, { checksum }: DownloadStep): 
   return next.href;
 }
 
-/** A disk may damage a copy in the cache. The server would still answer 304. */
+/** Verifies a cached copy, because the server would respond with 304 even if it was corrupted on disk. */
 async function isSound(transfer: Transfer, { checksum }: DownloadStep): Promise<boolean> {
   try {
     if (checksum === undefined) return Boolean(await checkArchive(transfer));
@@ -88,7 +91,9 @@ export class Transfers {
   readonly #cache: DownloadCache;
   readonly #downloads: Limit;
   readonly #uploads: Limit;
-  /** By archive, server and container. Of instances that want the same archive, only the first one fetches it. */
+  /**
+   * Queues per archive, server and container. If several instances need the same archive, only the first downloads it.
+   */
   readonly #turns = new Map<string, { readonly turn: Limit; users: number }>();
   #files = 0;
 
@@ -109,7 +114,7 @@ export class Transfers {
         );
       await this.#inTurn(key, waiting.signal, fetch);
       const unpack = () => this.#limited(this.#downloads, waiting, (one) => this.#unpack(one, step));
-      // One archive at a time, so that none adds a link after another one has looked for links.
+      // Extract one archive at a time, so none can add a symlink after another has checked for them.
       await this.#inTurn(place.containerId, waiting.signal, unpack);
     });
   }
@@ -141,7 +146,7 @@ export class Transfers {
     }
   }
 
-  /** The time counts from the moment at which it has its turn. */
+  /** The timeout starts once the transfer gets a slot. */
   #limited(slots: Limit, transfer: Transfer, work: (transfer: Transfer) => Promise<void>): Promise<void> {
     const { clock, limits } = this.#options;
     return slots.run(async () => {
@@ -171,7 +176,7 @@ export class Transfers {
     }
   }
 
-  /** @param isHarmless the request may be sent again when nobody knows whether it arrived */
+  /** @param isHarmless whether the request is safe to retry when delivery is uncertain */
   async #tries({ signal }: Transfer, work: () => Promise<void>, isHarmless: boolean): Promise<void> {
     const { clock, limits } = this.#options;
     for (let tries = 1; ; tries++) {
@@ -186,7 +191,7 @@ export class Transfers {
     }
   }
 
-  /** The container asks the server also for an archive of the cache. So a hit needs the same permission as a download. */
+  /** Contacts the server even for a cached archive, so a cache hit requires the same access as a download. */
   async #fetch(transfer: Transfer, step: DownloadStep, key: string): Promise<void> {
     const { containerId, file, signal } = transfer;
     const { http, limits } = this.#options;
@@ -232,7 +237,7 @@ export class Transfers {
       throw new StepError(`${algorithm} checksum mismatch: got ${got}, expected ${wanted}`);
   }
 
-  /** All transfers together leave the host a part of its free space. */
+  /** Limits each transfer to a share of the free space, so transfers do not fill the host's disk. */
   async #save({ file, maxBytes }: Transfer, source: AsyncIterable<Uint8Array>, sum: Hash): Promise<void> {
     const { work, limits } = this.#options;
     const { bavail, bsize } = await statfs(work);
@@ -263,7 +268,7 @@ export class Transfers {
     try {
       if (stranger !== undefined)
         await runner.call({ ...transfer, user: owner.replace(/^\d+/, '0') }, 'give', to, owner);
-      // An earlier archive may have left a link that leads outside. Nothing is outside of the root directory.
+      // An earlier archive may have left a symlink that escapes the destination. Nothing can escape `/`.
       if (directories.length > 0 && to !== '/') {
         const input = Readable.from(Buffer.from(`${directories.join('\n')}\n`));
         await runner.call({ ...transfer, user, input }, 'links', to);

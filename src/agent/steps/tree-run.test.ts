@@ -1,4 +1,4 @@
-/** What lists say about steps that have failed. */
+/** Tests the one-line summary of a failed step. */
 import { expect, test } from 'vitest';
 import { buildTask } from '../../../test/kit/builders.ts';
 import { serial, sh, timeout } from '../../../test/kit/steps/steps.ts';
@@ -11,7 +11,7 @@ import { failureOf } from './tree-run.ts';
 const brief = 'a responded with status 404';
 const failed = `Downloading failed: ${brief}`;
 
-/** All steps that run fail after 5 seconds. */
+/** Returns the summary after failing all running steps at the 5-second mark. */
 async function lineOf(setup: Step): Promise<string | undefined> {
   const work = buildTask({ setup });
   const late = nextSteps(work, nextSteps(work, {}, 0, 0).progress, 5_000, 0);

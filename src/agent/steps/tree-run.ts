@@ -1,4 +1,4 @@
-/** Carries out the tree of one container. It stores the progress before it acts, so the next agent continues from there. */
+/** Executes one container's step tree. Progress is saved before each action, so a restarted agent can resume. */
 
 import { z } from 'zod';
 import { cellRequests } from '../../api/cells/cell-protocol.ts';
@@ -37,9 +37,11 @@ import type { StepPlace, StepTools } from './ports.ts';
 
 const savedProgressSchema = z.object({
   progress: progressSchema,
-  /** The first process has got its last order. */
+  /** True once the init process has received its final command. */
   isOver: z.boolean().optional(),
-  /** Of the container. A restart ends its steps, and deletes the marks that keep them from running twice. */
+  /**
+   * The container's start time. A restart kills its steps and deletes the markers that keep them from running twice.
+   */
   startedAt: z.number().optional(),
 });
 type SavedProgress = z.infer<typeof savedProgressSchema>;
@@ -48,7 +50,7 @@ export type Work = DesiredLrp | Task;
 type Cell = Pick<CellParts, 'runtime' | 'clock' | 'log' | 'secrets' | 'engine' | 'links'>;
 
 const retryMs = 1_000;
-/** How often a call may fail while the engine answers and the container runs. */
+/** How many times a call may fail while the engine is up and the container is running. */
 const triesMax = 3;
 const catchUpMs = 5_000;
 const idleMs = 3_600_000;
@@ -63,7 +65,7 @@ export interface StepsFailure {
   readonly cause: KnownCause;
 }
 
-/** Undefined: the steps of this ended container have not failed. */
+/** Returns why an exited container's steps failed, or undefined if they did not. */
 export async function failureOf(
   tools: StepTools,
   container: Container,
@@ -86,7 +88,7 @@ export async function failureOf(
   return { reason, cause: { ...cause, code: 'step-failed', said: reason, line } };
 }
 
-/** Diego's reasons for a timeout and for codependent name no step. The last line of output helps when a process has failed. */
+/** Adds the step name, which Diego's timeout and codependent errors omit, or a failed process's last line of output. */
 function detailOf(work: Work, outcome: Outcome | undefined, reason: string, lastLine = ''): string {
   const { status, step } = outcome ?? {};
   if (step === undefined) return '';
@@ -102,7 +104,10 @@ const hasNeighbours = (step: Step | undefined): boolean =>
 const sizeText = (bytes: number): string =>
   bytes < 2 ** 20 ? `${Math.ceil(bytes / 1_024)}K` : `${(bytes / 2 ** 20).toFixed(1)}M`;
 
-/** A shell has its own use for `${NAME}`, but in a URL it can only be a reference. */
+/**
+ * Rejects an unresolved `${NAME}`. In a shell command it could be a variable, but in a URL it can only be a secret
+ * reference.
+ */
 function filledUrl(url: string, fill: (text: string) => string): string {
   for (const [whole, name] of url.matchAll(/\$\{([\w.-]+)\}/g))
     if (fill(whole) === whole)
@@ -119,7 +124,7 @@ function filled(step: Leaf, fill: (text: string) => string): Leaf {
   return { ...step, args: step.args?.map(fill), env };
 }
 
-/** Diego's words. */
+/** Uses Diego's error wording. */
 function failureText(step: Leaf, why: string): string {
   if (step.kind === 'run') return why;
   if (step.kind === 'download')
@@ -139,7 +144,7 @@ interface Options {
   readonly tools: StepTools;
   readonly container: Container;
   readonly work: Work;
-  /** Ends this run. The processes of the steps run on. */
+  /** Aborts this run. The steps' processes keep running. */
   readonly signal: AbortSignal;
   readonly onNext: (next: Next) => void;
 }
@@ -159,7 +164,7 @@ export class TreeRun {
     this.#rest = wakeableSleep(options.cell.clock, this.#signal);
   }
 
-  /** Resolves when the tree or the container has ended. After an error, a new run continues. */
+  /** Resolves when the tree finishes or the container exits. After an error, a new run can resume. */
   async run(): Promise<void> {
     try {
       await this.#loop();
@@ -203,7 +208,10 @@ export class TreeRun {
     }
   }
 
-  /** A step may have ended in time while no agent ran. So it gets a moment to say so before its timeout counts. */
+  /**
+   * A step may have finished in time while the agent was down, so wait briefly for its result before applying its
+   * timeout.
+   */
   async #catchUp(progress: SavedProgress['progress'], graceMs: number): Promise<void> {
     const { cell, work } = this.#options;
     const { open, dueAt = Infinity } = nextSteps(work, progress, 0, graceMs);
@@ -217,13 +225,13 @@ export class TreeRun {
 
   async #end({ isFailed, error, status }: Outcome): Promise<void> {
     const { tools, container, work } = this.#options;
-    // The output of a process says why it failed, and that of a task may be piped.
+    // Add nothing for a failed process: its own output explains the failure, and a task's output may be piped.
     if (error !== undefined && status === undefined) await this.#say({ stream: 'stderr', text: error });
     const how = isFailed ? (status ?? 1) : work.main ? 0 : 'command';
     if (how === 'command') await this.#untilConfirmed(this.#signal);
     await this.#insist(() => tools.end({ containerId: container.id, signal: this.#signal }, how)).catch(
       async (failure: unknown) => {
-        // A step has deleted the files through which the first process takes its orders.
+        // A step deleted the files that the init process reads its commands from.
         if (!(failure instanceof StepError)) throw failure;
         await this.#stop();
       },
@@ -231,8 +239,8 @@ export class TreeRun {
   }
 
   /**
-   * A task may have been cancelled, or run again elsewhere, while this agent stalled or was cut off. So nothing of it
-   * begins before the servers have confirmed it. Otherwise the cell stops its container, which ends this wait.
+   * Waits for the servers to confirm a task, which may have been cancelled or rerun elsewhere while this agent was
+   * stalled or disconnected. If so, the cell stops the container, which ends the wait.
    */
   async #untilConfirmed(signal: AbortSignal): Promise<void> {
     const { cell, container } = this.#options;
@@ -252,7 +260,7 @@ export class TreeRun {
     await cell.runtime.stop(container.id, { graceMs: retryMs, signal: this.#signal });
   }
 
-  /** A line that cannot be written is no reason to fail. */
+  /** Writes a line to the container's log, ignoring failures. */
   async #say({ stream, text, isSetup = false }: Line): Promise<void> {
     const { tools, container } = this.#options;
     const line = { stream: this.#isAside(isSetup) ? 'stderr' : stream, text } as const;
@@ -261,7 +269,7 @@ export class TreeRun {
     );
   }
 
-  /** The output of a task may be a dump, and that of its set-up is no part of it. */
+  /** A task's stdout may be a data dump, so setup output goes to stderr. */
   #isAside(isSetup: boolean): boolean {
     return isSetup && this.#options.container.identity.kind === 'task';
   }
@@ -307,7 +315,7 @@ export class TreeRun {
     const step = filled(given, this.#fill);
     await this.#untilConfirmed(place.signal);
     if (step.kind !== 'run') return await this.#transfer(step, place, isSetup);
-    // SIGHUP would kill a worker beside the command.
+    // Only the main command gets reload signals, since SIGHUP would kill a worker running beside it.
     const reloads = !isSetup && (isCommand(step) || !leavesOf(this.#options.work.main).some(isCommand));
     const how = { isAside: this.#isAside(isSetup), reloads };
     const status = await this.#insist(() => this.#options.tools.run(place, step, how));
@@ -334,8 +342,8 @@ export class TreeRun {
   }
 
   /**
-   * Repeats a call while the engine is away or the container is paused. Ends the run when the container has ended or
-   * was restarted.
+   * Retries a call while the engine is unavailable or the container is paused. Ends the run if the container exits or
+   * restarts.
    */
   async #insist<T>(call: () => Promise<T>, signal = this.#signal): Promise<T> {
     for (let failures = 0; ; ) {
@@ -346,7 +354,7 @@ export class TreeRun {
         const isReady = await this.#isReady(signal);
         if (isReady && (error instanceof StepError || ++failures === triesMax)) throw error;
       }
-      // It looks right before the next call, because a restart may take less time than the pause.
+      // Check right before retrying, because the container can restart within the delay.
       do await pause(this.#options.cell.clock, retryMs, signal);
       while (!(await this.#isReady(signal)));
     }

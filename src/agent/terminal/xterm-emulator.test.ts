@@ -1,4 +1,4 @@
-/** What the emulator paints, painted on another terminal, is the same screen. */
+/** Checks that replaying the emulator's paint output on another terminal reproduces the screen. */
 import xterm from '@xterm/headless';
 import { expect, test } from 'vitest';
 import { seededRng } from '../../base/core/rng.ts';
@@ -50,7 +50,7 @@ const screens: readonly (readonly [string, string])[] = [
   ['no wrapping', '\u001b[?7l\u001b[?25l'],
 ];
 
-test.each(screens)('%s, on an empty terminal and on one that shows something else', async (_name, output) => {
+test.each(screens)('reproduces %s on both an empty and a used terminal', async (_name, output) => {
   const emulator = await newEmulator();
   await emulator.write(bytes(output));
   const painted = emulator.paint(50);
@@ -60,7 +60,7 @@ test.each(screens)('%s, on an empty terminal and on one that shows something els
   emulator.close();
 });
 
-test.each(screens)('%s: what follows lands where it would have', async (_name, output) => {
+test.each(screens)('%s: later output appears in the same place after a repaint', async (_name, output) => {
   const more = 'and\r\nthen\n\u001b[Asome';
   const emulator = await newEmulator();
   await emulator.write(bytes(output));
@@ -68,7 +68,7 @@ test.each(screens)('%s: what follows lands where it would have', async (_name, o
   emulator.close();
 });
 
-test('what serialising leaves out is set again', async () => {
+test('restores modes that the serializer omits', async () => {
   const emulator = await newEmulator();
   await emulator.write(bytes('\u001b[?1006h\u001b[?25l\u001b[4 q\u001b[2;5r'));
   const painted = emulator.paint(0);
@@ -80,7 +80,7 @@ test('what serialising leaves out is set again', async () => {
   emulator.close();
 });
 
-test('questions are answered and a title is known', async () => {
+test('responds to terminal queries and tracks the title', async () => {
   const answers: string[] = [];
   const emulator = await newEmulator((answer) => answers.push(answer));
   await emulator.write(bytes('\u001b[c\u001b[6n\u001b]2;notes\u0007'));
@@ -89,7 +89,7 @@ test('questions are answered and a title is known', async () => {
   emulator.close();
 });
 
-test('nothing that a program may write breaks it', async () => {
+test('survives random escape sequences and binary output', async () => {
   const rng = seededRng(4);
   const emulator = await newEmulator();
   const finals = 'ABCDEFGHJKLMPSTXZ@`abcdefghilmnpqrstu{|}~';
@@ -112,12 +112,12 @@ test('nothing that a program may write breaks it', async () => {
   emulator.close();
 });
 
-test('numbers without measure cost nothing', async () => {
+test('does not hang on huge numeric parameters', async () => {
   const emulator = await newEmulator();
   await emulator.write(bytes('kept\r\n'));
   const finals = Array.from('@ABCDEFGHIJKLMPSTXZ`abdefghlmnqrstuvwxyz{|}~');
   const beyond = finals.map((final) => `\u001b[2147483647${final}`).join('');
-  // Without the guard this takes longer than anybody waits.
+  // Without the guard, this effectively never finishes.
   await emulator.write(bytes(beyond.repeat(5)));
   await emulator.write(bytes('\u001b[r\u001b[?6l\u001b[Hstill here'));
   expect(emulator.paint(0)).toContain('still here');

@@ -1,6 +1,6 @@
 /**
- * The terminal emulator for consoles: xterm without a screen. xterm does not export the scroll region, the form of the
- * cursor and the mouse modes, so this file follows them itself.
+ * The terminal emulator for consoles, based on headless xterm. xterm does not expose the scroll region, cursor shape or
+ * mouse modes, so this file tracks them.
  */
 import { SerializeAddon } from '@xterm/addon-serialize';
 import { Unicode11Addon } from '@xterm/addon-unicode11';
@@ -8,8 +8,8 @@ import type { Terminal } from '@xterm/headless';
 import xterm from '@xterm/headless';
 import type { CreateEmulator, EmulatorOptions } from '../emulator.ts';
 
-// Some sequences contain a number that sets how much work the emulator does. "Scroll by two thousand million lines"
-// would block the whole agent.
+// Some sequences take a count that determines how much work the emulator does. Scrolling by two billion lines would
+// block the agent.
 
 /** These count lines: insert, delete, scroll up and down. */
 const byRows = ['L', 'M', 'S', 'T'] as const;
@@ -17,8 +17,8 @@ const byRows = ['L', 'M', 'S', 'T'] as const;
 const byCells = ['@', 'b', 'I', 'Z'] as const;
 
 /**
- * Ignores sequences with a number beyond the screen. A real terminal would reduce the number to the size of the screen,
- * but no known program needs that.
+ * Ignores sequences whose count exceeds the screen size. A real terminal would clamp it, but no known program relies on
+ * that.
  */
 function refuseCostlySequences(terminal: Terminal): void {
   const isBeyond = (params: readonly (number | number[])[], limit: number): boolean =>
@@ -31,27 +31,27 @@ function refuseCostlySequences(terminal: Terminal): void {
   }
 }
 
-// Follows modes that xterm knows but does not export.
+// The scroll region, which xterm does not expose.
 
 interface ScrollRegion {
-  /** First and last row, from 1. */
+  /** First and last row, 1-based. */
   readonly top: number;
   readonly bottom: number;
 }
 
 interface FollowedModes {
-  /** Undefined: the whole screen. */
+  /** Undefined means the whole screen. */
   readonly regions: { normal: ScrollRegion | undefined; alternate: ScrollRegion | undefined };
   /** How the mouse is reported: 1005, 1006, 1015 or 1016. */
   readonly mouseEncodings: ReadonlySet<number>;
-  /** The form of the cursor (DECSCUSR). 0: the default of the terminal. */
+  /** The cursor shape (DECSCUSR), or 0 for the terminal's default. */
   cursorStyle: number;
   showsCursor: boolean;
 }
 
 interface ModeFollower {
   readonly current: FollowedModes;
-  /** A new size removes the scroll region, as in every terminal. */
+  /** Clears the scroll region, as any terminal does on resize. */
   resized(): void;
 }
 
@@ -112,12 +112,12 @@ function regionOf(top: unknown, bottom: unknown, rows: number): ScrollRegion | u
 }
 
 const esc = '\x1b';
-/** Long output is written in pieces, so that other work gets its turn in between. */
+/** Long output is written in chunks to avoid blocking the event loop. */
 const pieceBytes = 1_024;
 const titleMaxChars = 1_000;
 /**
- * Resets the terminal of the client: normal screen, and no modes for mouse, focus, pasting or wrapping. Then it clears
- * the screen. The lines above it stay.
+ * Resets the client's terminal to the normal screen and the default mouse, focus, paste and wrap modes, then clears the
+ * screen. Scrollback is kept.
  */
 const clean = [
   `${esc}[?1049l${esc}[!p${esc}[r${esc}[?6l${esc}[?1l${esc}>${esc}[4l${esc}[?7h${esc}[?25h${esc}[0 q`,

@@ -1,4 +1,4 @@
-/** What survives what: agents that restart, engines and servers that go away. */
+/** Tests that workloads survive agent restarts, engine outages and server outages. */
 import { expect, test, vi } from 'vitest';
 import { type CellWorld, cellWorld } from '../../../test/kit/cells/cell-world.ts';
 
@@ -6,7 +6,7 @@ async function running(world: CellWorld): Promise<void> {
   await world.until(() => [...world.servers.actuals.values()].every(({ state }) => state === 'RUNNING'));
 }
 
-test('[diego 202] an agent that restarts goes on with the same containers and reports nothing', async () => {
+test('[diego 202] a restarted agent adopts its containers without sending new reports', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app', ports: [80], instances: 3 });
   for (let index = 0; index < 3; index++) world.servers.claim('web', index);
@@ -22,7 +22,7 @@ test('[diego 202] an agent that restarts goes on with the same containers and re
   await world.stopAgent();
 });
 
-test('a record that changes while the engine lists its containers says nothing about them', async () => {
+test('a record change during the container listing does not cause a false crash', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app' });
   world.servers.claim('web');
@@ -33,7 +33,7 @@ test('a record that changes while the engine lists its containers says nothing a
   vi.spyOn(world.runtime, 'list').mockImplementation(async (owner) => {
     const found = await list(owner);
     if (++changes === 1) {
-      // As when a cell whose lease had run out is back: its instances are suspect no more.
+      // Simulates a cell returning after its lease expired, which clears its instances' suspect state.
       const before = world.servers.actual('web');
       const next = { ...before, modificationIndex: before.modificationIndex + 1 };
       world.servers.actuals.set('web/0', next);
@@ -52,7 +52,7 @@ test('a record that changes while the engine lists its containers says nothing a
   await world.stopAgent();
 });
 
-test('what exited while the agent was away is reported as crashed', async () => {
+test('reports a crash for a container that exited while the agent was down', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app' });
   world.servers.claim('web');
@@ -65,7 +65,7 @@ test('what exited while the agent was away is reported as crashed', async () => 
   await world.stopAgent();
 });
 
-test('[diego 226] a record that claims to run here without a container is a crash', async () => {
+test('[diego 226] reports a crash for a RUNNING record with no container', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app' });
   world.servers.claim('web');
@@ -90,7 +90,7 @@ test('a container that was created and never started is started by the next agen
   await world.stopAgent();
 });
 
-test('what was starting when the agent went is asked for its health before the start timeout counts', async () => {
+test('checks the health of an adopted, starting container before applying the start timeout', async () => {
   const answers = (_port: number, sinceMs: number) => (sinceMs > 3_000 ? 200 : undefined);
   const world = await cellWorld({ images: { app: { answers } } });
   world.servers.desire({ guid: 'web', image: 'app', ports: [80], checks: [{ kind: 'tcp', port: 80 }] });
@@ -105,7 +105,7 @@ test('what was starting when the agent went is asked for its health before the s
   await world.stopAgent();
 });
 
-test('[diego 225] a cell without any welcome adopts and stops nothing', async () => {
+test('[diego 225] neither adopts nor stops containers before a server welcomes the cell', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app' });
   world.servers.claim('web');
@@ -134,7 +134,7 @@ test('containers of another cluster are left alone', async () => {
   await world.stopAgent();
 });
 
-test('a container that no record knows gets the time to stop that it was started with', async () => {
+test('stops a container that has no record with its original grace period', async () => {
   const world = await cellWorld({ images: { app: { ignoresSigterm: true } } });
   world.servers.desire({ guid: 'web', image: 'app', stopGraceMs: 90_000 });
   world.servers.claim('web');
@@ -150,7 +150,7 @@ test('a container that no record knows gets the time to stop that it was started
   await world.stopAgent();
 });
 
-test('a server of another cluster is refused, and says so', async () => {
+test('rejects a server from another cluster and reports why', async () => {
   const world = await cellWorld({ config: { clusterId: 'cluster-9' } });
   await world.clock.advance(10_000);
   expect(world.cell.status().registered).toBe(false);
@@ -160,7 +160,7 @@ test('a server of another cluster is refused, and says so', async () => {
   await world.stopAgent();
 });
 
-test('[diego 227] servers that cannot be reached stop nothing', async () => {
+test('[diego 227] keeps containers running while the servers are unreachable', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app', instances: 2 });
   world.servers.claim('web', 0);
@@ -176,7 +176,7 @@ test('[diego 227] servers that cannot be reached stop nothing', async () => {
   await world.stopAgent();
 });
 
-test.each(['down', 'hung'] as const)('nothing is dead because the engine is %s', async (fault) => {
+test.each(['down', 'hung'] as const)('reports no crashes while the engine is %s', async (fault) => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app', instances: 2 });
   world.servers.claim('web', 0);
@@ -195,7 +195,7 @@ test.each(['down', 'hung'] as const)('nothing is dead because the engine is %s',
   await world.stopAgent();
 });
 
-test('what died while the engine was away is reported once it is back', async () => {
+test('reports a crash during an engine outage once the engine is back', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app' });
   world.servers.claim('web');
@@ -209,7 +209,7 @@ test('what died while the engine was away is reported once it is back', async ()
   await world.stopAgent();
 });
 
-test('[diego 224] an engine that is down at the start: the cell joins, says why, and works once it is there', async () => {
+test('[diego 224] registers while the engine is down, reports why, and starts instances once it is up', async () => {
   const world = await cellWorld();
   await world.stopAgent();
   world.runtime.fault('down');
@@ -258,7 +258,7 @@ test('without servers a crashed instance restarts here by Diego’s policy and k
   await world.stopAgent();
 });
 
-test('a crash report that was lost on the way out stops the container that was restarted meanwhile', async () => {
+test('stops a locally restarted container if its unacknowledged crash report took effect', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app' });
   world.servers.claim('web');
@@ -278,7 +278,7 @@ test('a crash report that was lost on the way out stops the container that was r
   await world.stopAgent();
 });
 
-test('a crashed container that somebody starts again behind the agent’s back is stopped', async () => {
+test('stops a crashed container that is started again manually', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app' });
   world.servers.claim('web');

@@ -1,4 +1,4 @@
-/** Sends one round of the callback of a task, from a container that has the task's network rules. */
+/** Sends one round of a task's callback from a container with the task's network rules. */
 import type { CallbackAnswer, CallbackRequest } from '../../api/cells/callback-shapes.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { desireTask, taskSpecSchema } from '../../model/task.ts';
@@ -8,7 +8,7 @@ import { HttpError, StepError } from '../steps/core/step-error.ts';
 import type { SendHttp } from '../steps/ports.ts';
 import { requireRights } from './instance-actions.ts';
 
-/** Throws when this cell cannot ask the receiver. Another one may then try. */
+/** Throws if this cell cannot make the request, so that another cell can try. */
 export async function sendCallback(
   cell: CellContext,
   request: CallbackRequest,
@@ -23,7 +23,7 @@ export async function sendCallback(
   return answer;
 }
 
-/** As in Diego, only a busy or silent receiver gets another try at once. */
+/** As in Diego, only a busy or unresponsive receiver is retried within the round. */
 export async function sendRound(
   send: SendHttp,
   clock: Clock,
@@ -36,7 +36,7 @@ export async function sendRound(
   const late = () => new HttpError('silent', `the endpoint did not respond within ${tryMs / 1_000} s`);
   for (let left = tries - 1; ; left--) {
     try {
-      // The body of the answer is never read, so it may be endless.
+      // The response body is never read, so an endless one is harmless.
       const status = await withDeadline(clock, tryMs, signal, late, (inner) =>
         send(
           { url, method: 'POST', headers, body, silenceMs: 2 * tryMs, signal: inner },

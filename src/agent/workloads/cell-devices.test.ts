@@ -1,4 +1,4 @@
-/** A cell gives no device twice and no right that it does not allow, whatever the servers assign. */
+/** A cell never hands out a device twice or grants a disallowed privilege, whatever the servers assign. */
 import { expect, onTestFinished, test } from 'vitest';
 import { cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import { CellDevices } from './cell-devices.ts';
@@ -29,7 +29,7 @@ async function cellWith(ids: readonly string[], shares = 1) {
   return { ...world, held, run, runs, crashOf };
 }
 
-test('containers that start together, or under the next agent, get different devices', async () => {
+test('assigns different devices to containers that start concurrently or after an agent restart', async () => {
   const cell = await cellWith(['0', '1', '2', '3']);
   cell.run('a');
   cell.run('b', { gpus: 2 });
@@ -46,7 +46,7 @@ test.each([
   ['podman 5.4.2', 1],
   ['podman 6.0.0', 1],
   ['docker 20.10.24', 1],
-])('with %s the cell offers %i GPUs of NVIDIA, or says why not', async (name, count) => {
+])('with %s, offers %i NVIDIA GPUs and explains any that are unusable', async (name, count) => {
   const found = [{ name: 'gpu', id: 'GPU-1', shares: 1, files: [] }];
   const options = { engine: { status: { name } }, host: { devices: async () => ({ found, problems: [] }) } };
   const devices = new CellDevices(options as never, () => ({}) as never);
@@ -62,7 +62,7 @@ test('shared devices are used evenly', async () => {
   expect(cell.held()).toEqual(['a 0', 'b 1', 'c 0']);
 });
 
-test('a new container waits as long as the old one may take to stop', async () => {
+test("a new container waits for a device throughout the old one's grace period", async () => {
   const cell = await cellWith(['0']);
   cell.run('old', { stopGraceMs: 120_000 });
   await cell.runs('old');
@@ -75,7 +75,7 @@ test('a new container waits as long as the old one may take to stop', async () =
   expect(cell.servers.actual('new').crashCount).toBe(0);
 });
 
-test('a container that an agent created but never started chooses again', async () => {
+test('reassigns devices for a container that was created but never started', async () => {
   const cell = await cellWith(['0', '1']);
   cell.run('a', { image: 'late' });
   await cell.until(() => cell.runtime.containers.size === 1);
@@ -86,7 +86,7 @@ test('a container that an agent created but never started chooses again', async 
   expect(cell.held().map((one) => one.at(-1))).toEqual(expect.arrayContaining(['0', '1']));
 });
 
-test('the wait ends, and names who has the device', async () => {
+test('gives up waiting for a device and names its holder', async () => {
   const cell = await cellWith(['0']);
   cell.run('a');
   cell.run('b');
@@ -98,7 +98,7 @@ test.each([
   [{ capAdd: ['NET_RAW', 'SYS_ADMIN'] }, 'does not allow capability SYS_ADMIN (cell.allowCapabilities)'],
   [{ sysctls: [{ name: 'net.ipv4.ip_forward', value: '1' }] }, 'cell.allowSysctls'],
   [{ ulimits: [{ name: 'rtprio', soft: 0, hard: 9 }] }, 'cell.allowUlimits'],
-])('the cell itself refuses %j', async (asked, said) => {
+])('the cell itself rejects %j', async (asked, said) => {
   const cell = await cellWith(['0']);
   cell.run('a', asked);
   cell.servers.task({ guid: 'job', image: 'app', ...asked });

@@ -1,6 +1,6 @@
 /**
- * Gives devices to new containers. The auction counts records, but a container can outlive its record: that of a
- * cancelled task, or of a cell that was lost. So the cell asks the engine what is in use.
+ * Assigns devices to new containers. The auction counts records, but a container can outlive its record after a task is
+ * cancelled or a cell is lost, so this queries the engine for the devices in use.
  */
 
 import type { Clock } from '../../base/clock.ts';
@@ -17,7 +17,7 @@ import { limit } from '../limit.ts';
 import type { Container, ContainerSpec, Runtime } from '../runtime.ts';
 
 const lookEveryMs = 1_000;
-/** How long the cell may need to learn that a container must stop. Its time to stop comes on top. */
+/** How long the cell may take to learn that a container must stop. The stop grace period is added to this. */
 const patienceMs = 60_000;
 
 interface Options {
@@ -40,7 +40,7 @@ export class CellDevices {
     this.#owner = owner;
   }
 
-  /** What the host had at the last look. */
+  /** Device counts from the last scan. */
   get counted(): Pick<CellPresence, 'devices'> {
     return this.#counted;
   }
@@ -80,7 +80,7 @@ export class CellDevices {
     return { ...spec, devices: this.#reserved.get(containerKey(spec.identity)) };
   }
 
-  /** The container runs, or never will. From now on the engine knows. */
+  /** Call once the container is running or has failed to start. From then on, the engine tracks its devices. */
   release(key: string): void {
     this.#reserved.delete(key);
   }
@@ -94,7 +94,7 @@ export class CellDevices {
     );
   }
 
-  /** Undefined: they are reserved. Otherwise the containers that use such devices. */
+  /** Reserves the devices and returns undefined, or returns the containers that are using them. */
   async #take(
     key: string,
     found: readonly Device[],

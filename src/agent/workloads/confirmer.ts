@@ -1,8 +1,7 @@
 /**
- * Asks the servers which containers to keep when no assignment names them. The cell stops a container only when the
- * answer of a majority leaves it out. Without an answer, everything keeps running. After a restore the cell also
- * reports that it has no such containers, because the servers wait for its first list. It also asks whether the LRPs of
- * crashed containers still exist, because their logs stay as long.
+ * Asks the servers which unassigned containers to keep. A container is stopped only if a quorum-backed response omits
+ * it; without a response, everything keeps running. After a restore, even an empty list is sent, because the servers
+ * wait for it. Also checks whether crashed containers' LRPs still exist, since their logs are kept for that long.
  */
 
 import { cellRequests } from '../../api/cells/cell-protocol.ts';
@@ -11,7 +10,7 @@ import type { CellContext } from '../cell-context.ts';
 import type { Instances } from './instances.ts';
 import type { Tasks } from './tasks.ts';
 
-/** The most that one request can hold. */
+/** Maximum number of instances, and of tasks, per request. */
 const maxAsked = 1_000;
 
 export function startConfirmer(cell: CellContext, instances: Instances, tasks: Tasks): Loop {

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { type CellWorld, type CellWorldOptions, cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import type { HostProblem } from '../../model/host-problem.ts';
 
-describe('the log of a crash', () => {
+describe('crash log', () => {
   const crashed = async (options: CellWorldOptions = {}) => {
     const world = await cellWorld({ images: { app: { exits: { afterMs: 1_000, code: 1 } } }, ...options });
     world.servers.desire({ guid: 'web', image: 'app' });
@@ -16,7 +16,7 @@ describe('the log of a crash', () => {
   };
   const idsOf = ({ runtime }: CellWorld): string[] => [...runtime.containers.keys()];
 
-  test('is there until its LRP is removed, however long the next try takes', async () => {
+  test('is kept until its LRP is removed, however long the restart delay', async () => {
     const world = await crashed();
     expect(idsOf(world)).toEqual(['c2']);
     await world.clock.advance(16 * 60_000);
@@ -30,7 +30,7 @@ describe('the log of a crash', () => {
     await world.stopAgent();
   });
 
-  test('is not promised any more when somebody has removed the container', async () => {
+  test('is no longer advertised after the container is removed externally', async () => {
     const world = await crashed();
     const instance = { guid: 'web', index: 0 };
     const says = async () => {
@@ -45,7 +45,7 @@ describe('the log of a crash', () => {
     await world.stopAgent();
   });
 
-  test('outlasts the wait for the next try also when the servers cannot say whether the LRP exists', async () => {
+  test('outlasts the restart delay even if the servers cannot confirm that the LRP exists', async () => {
     const world = await crashed();
     world.servers.knowsKept = false;
     await world.clock.advance(16 * 60_000);
@@ -53,7 +53,7 @@ describe('the log of a crash', () => {
     await world.stopAgent();
   });
 
-  test('goes earlier when the disk of the containers is full', async () => {
+  test('is removed early when the container disk is full', async () => {
     const troubles: HostProblem[] = [{ code: 'disk.full', path: '/data', figure: 0 }];
     const lacks = { troubles, onChange: () => undefined, containersAreIn: () => undefined };
     const world = await crashed({ lacks });

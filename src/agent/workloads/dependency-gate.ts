@@ -11,7 +11,7 @@ const failuresMax = 3;
 
 export class DependencyGate {
   readonly #cell: Pick<CellContext, 'clock' | 'links'>;
-  /** Counts from the agent's first launch. Afterwards, restarts of crashed containers never wait. */
+  /** Measured from the agent's first launch. After this time, restarts of crashed containers never wait. */
   #bootEndsAt: number | undefined;
 
   constructor(cell: Pick<CellContext, 'clock' | 'links'>) {

@@ -1,4 +1,4 @@
-/** Health as operators see it: Diego's rules and texts, on a virtual clock. */
+/** Tests Diego's health check rules and messages on a virtual clock. */
 import { expect, test } from 'vitest';
 import { type CellWorld, cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
@@ -22,7 +22,7 @@ test('[diego 148] an instance is CLAIMED until its check passes, then RUNNING', 
   await world.stopAgent();
 });
 
-test('[diego 149] a start that takes too long is a crash that says what the checks said', async () => {
+test("[diego 149] reports a start timeout as a crash, with the checks' output", async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app', checks: [tcp, http], startTimeoutMs: 3_000 });
   world.servers.claim('web');
@@ -37,7 +37,7 @@ test('[diego 149] a start that takes too long is a crash that says what the chec
   await world.stopAgent();
 });
 
-test('a check of a port that fails under an engine without root says why, and what to do', async () => {
+test('explains a failed port check under a rootless engine, and suggests a fix', async () => {
   const world = await cellWorld();
   const info = await world.runtime.info({ signal: new AbortController().signal });
   world.runtime.info = async () => ({ ...info, name: 'podman 5.4.2', isRootless: true });
@@ -49,7 +49,7 @@ test('a check of a port that fails under an engine without root says why, and wh
   await world.stopAgent();
 });
 
-test('a start that takes too long says what runs there instead', async () => {
+test("a start timeout reports the container's process and listening ports", async () => {
   const seen: string[] = [];
   const witness = {
     see({ id, pid }: { readonly id: string; readonly pid: number }) {
@@ -68,7 +68,7 @@ test('a start that takes too long says what runs there instead', async () => {
   await world.stopAgent();
 });
 
-test('an address that has changed is asked at the new one: a starting instance becomes healthy there', async () => {
+test('a starting instance becomes healthy after its address changes', async () => {
   const app = { answers: (_: number, ms: number) => (ms < 20_000 ? undefined : 200) };
   const world = await cellWorld({ images: { app } });
   world.servers.desire({ guid: 'web', image: 'app', checks: [tcp] });
@@ -80,7 +80,7 @@ test('an address that has changed is asked at the new one: a starting instance b
   await world.stopAgent();
 });
 
-test('an address that has changed crashes no healthy instance, and is reported', async () => {
+test("reports a healthy instance's new address without crashing it", async () => {
   const world = await cellWorld({ images: { app: { answers: () => 200 } } });
   world.servers.desire({ guid: 'web', image: 'app', checks: [http] });
   world.servers.claim('web');
@@ -92,27 +92,24 @@ test('an address that has changed crashes no healthy instance, and is reported',
   await world.stopAgent();
 });
 
-test.each([-7_200_000, 7_200_000])(
-  'a clock that is set by %i ms stops no checks and fails none',
-  async (ms) => {
-    let isWell = true;
-    const world = await cellWorld({ images: { app: { answers: () => (isWell ? 200 : 500) } } });
-    world.servers.desire({ guid: 'web', image: 'app', checks: [http] });
-    world.servers.claim('web');
-    await world.until(() => state(world) === 'RUNNING');
-    world.clock.set(ms);
-    await world.clock.advance(90_000);
-    expect(world.servers.actual('web')).toMatchObject({ state: 'RUNNING', crashCount: 0 });
-    isWell = false;
-    await world.until(() => world.servers.actual('web').crashCount === 1);
-    await world.stopAgent();
-  },
-);
+test.each([-7_200_000, 7_200_000])('a clock jump of %i ms neither stops nor fails checks', async (ms) => {
+  let isWell = true;
+  const world = await cellWorld({ images: { app: { answers: () => (isWell ? 200 : 500) } } });
+  world.servers.desire({ guid: 'web', image: 'app', checks: [http] });
+  world.servers.claim('web');
+  await world.until(() => state(world) === 'RUNNING');
+  world.clock.set(ms);
+  await world.clock.advance(90_000);
+  expect(world.servers.actual('web')).toMatchObject({ state: 'RUNNING', crashCount: 0 });
+  isWell = false;
+  await world.until(() => world.servers.actual('web').crashCount === 1);
+  await world.stopAgent();
+});
 
 test.each([
   ['of its own', 500, 'healthy'],
   ['of nobody', 0, 'failed'],
-] as const)('answers that come too late because of a stall %s', async (_, lateMs, phase) => {
+] as const)('ignores a check timeout only if the agent stalled (stall %s)', async (_, lateMs, phase) => {
   const clock = virtualClock();
   let stalledMs = 0;
   const checks = healthChecks({
@@ -162,12 +159,12 @@ test.each([
   monitor.stop();
 });
 
-/** As when somebody takes a container off its network and joins it to another. */
+/** Simulates containers being moved to another network manually. */
 function moveAll(world: CellWorld, address: string): void {
   for (const container of world.runtime.running()) container.ipAddress = address;
 }
 
-test('[diego 134] a start timeout of 0 waits for ever', async () => {
+test('[diego 134] a start timeout of 0 waits forever', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app', checks: [tcp], startTimeoutMs: 0 });
   world.servers.claim('web');
@@ -198,7 +195,7 @@ test('only 200 is healthy', async () => {
   await world.stopAgent();
 });
 
-test('[diego 131] an exit is a crash at once, whatever the checks say', async () => {
+test('[diego 131] an exit is an immediate crash, regardless of the checks', async () => {
   const app = { answers: () => 200, exits: { afterMs: 10_000, code: 1 } };
   const world = await cellWorld({ images: { app } });
   world.servers.desire({ guid: 'web', image: 'app', checks: [http] });
@@ -208,7 +205,7 @@ test('[diego 131] an exit is a crash at once, whatever the checks say', async ()
   await world.stopAgent();
 });
 
-test('[diego 157] readiness decides on routes only', async () => {
+test('[diego 157] readiness affects only routing', async () => {
   const app = { answers: (port: number, ms: number) => (port === 8080 || ms > 10_000 ? 200 : 503) };
   const world = await cellWorld({ images: { app } });
   const ready = { kind: 'http', port: 9000, path: '/ready', intervalMs: 1_000 } as const;
@@ -226,7 +223,7 @@ test('[diego 157] readiness decides on routes only', async () => {
   await world.stopAgent();
 });
 
-test('[diego 158] readiness that fails later takes the routes away and crashes nothing', async () => {
+test('[diego 158] a later readiness failure removes the routes without crashing the instance', async () => {
   const app = { answers: (_: number, ms: number) => (ms < 60_000 ? 200 : undefined) };
   const world = await cellWorld({ images: { app } });
   world.servers.desire({ guid: 'web', image: 'app', readinessChecks: [http] });
@@ -237,7 +234,7 @@ test('[diego 158] readiness that fails later takes the routes away and crashes n
   await world.stopAgent();
 });
 
-test('[diego 147] a command check asks inside the container', async () => {
+test('[diego 147] a command check runs inside the container', async () => {
   const execs = (_: readonly string[], ms: number) =>
     ms < 60_000 ? { code: 0 } : { code: 2, output: 'disk is full\n' };
   const world = await cellWorld({ images: { app: { execs } } });
@@ -287,7 +284,7 @@ test('a command check does not fail while the engine has locked the container fo
   await world.stopAgent();
 });
 
-test('an adopted instance that was RUNNING is not asked to start again', async () => {
+test('an adopted RUNNING instance does not repeat its startup checks', async () => {
   const app = { answers: (_: number, ms: number) => (ms < 10_000 || ms > 100_000 ? 200 : undefined) };
   const world = await cellWorld({ images: { app } });
   const check = { ...http, intervalMs: 200_000 };
@@ -301,7 +298,7 @@ test('an adopted instance that was RUNNING is not asked to start again', async (
   await world.stopAgent();
 });
 
-test('[diego 163] the log tells each turn of an instance’s health once', async () => {
+test('[diego 163] logs each health transition once', async () => {
   const app = { answers: (_: number, ms: number) => (ms < 9_000 || ms > 50_000 ? undefined : 200) };
   const world = await cellWorld({ images: { app } });
   world.servers.desire({ guid: 'web', image: 'app', checks: [http], readinessChecks: [tcp] });

@@ -27,16 +27,13 @@ import { httpFailure, type ProbeResult, type Prober, tcpFailure } from './prober
 
 const maxChecksAtOnce = 64;
 const maxOutputChars = 500;
-/** A secret that is cut in two cannot be hidden. */
+/** Read more than is shown, because a truncated secret cannot be masked. */
 const maxReadChars = 16_384;
-/**
- * If a check overran its deadline by more than this, the agent itself was too slow. The check then says nothing about
- * the instance.
- */
+/** If a timeout fires more than this late, the agent itself stalled and the check is inconclusive. */
 const stalledMs = 100;
-/** An older address is read again before a failed check counts. */
+/** An address older than this is refreshed before a check failure is counted. */
 const addressAgeMs = 5_000;
-/** If the engine needs longer to describe a container, its answer is not used. */
+/** Timeout for inspecting a container. */
 const lookDeadlineMs = 1_000;
 
 export interface HealthChecks {
@@ -46,19 +43,19 @@ export interface HealthChecks {
   readonly engine: Pick<Engine, 'check' | 'status'>;
   /** Absent when the processes of containers cannot be seen. */
   readonly witness?: Witness | undefined;
-  /** The time in which the cell itself pauses a container says nothing about its health. */
+  /** Time that the cell keeps a container paused does not count against its health. */
   readonly pauses?: Pick<Pauses, 'pausedMs' | 'isPausing'> | undefined;
   /** A fenced container fails its checks through no fault of its own. */
   readonly failover?: { isFenced(instanceGuid: string): boolean } | undefined;
   readonly slots: Limit;
   readonly metrics?: Metrics | undefined;
-  /** For the output of commands. */
+  /** Masks secrets in command output. */
   readonly hide?: Hide;
-  /** Fills in the references of a command. Messages show it without that. */
+  /** Substitutes secret references in a command. Messages show the unsubstituted form. */
   readonly fill?: (text: string) => string;
 }
 
-/** The monitors of a cell share these. */
+/** Creates the dependencies shared by all of a cell's monitors. */
 export function healthChecks(tools: Omit<HealthChecks, 'slots'>): HealthChecks {
   return { ...tools, slots: limit(maxChecksAtOnce) };
 }
@@ -96,7 +93,7 @@ export function monitorHealth(
       health = { ...health, startDeadlineAt: health.startDeadlineAt + lostMs };
     const late = checkStartDeadline(health, clock.monotonic());
     if (late !== health) {
-      // The instance has failed, whatever a running check may still say. The reason is completed first.
+      // The instance has failed regardless of any check in progress. Add details to the reason before reporting it.
       health = late;
       void explained(checks, watched, late, stopping.signal).then(change);
       return;
@@ -128,7 +125,7 @@ export function monitorHealth(
 interface Watched {
   container: Container;
   readAt: number;
-  /** Set while the container is being read. Checks that fail at the same time wait for the same answer. */
+  /** The inspection in progress, shared by checks that fail at the same time. */
   looking: Promise<void> | undefined;
 }
 
@@ -162,7 +159,7 @@ async function outcomeOf(
   return { kind: 'failed', output: `${why} (${outcome.output})` };
 }
 
-/** Reads the container again. If it cannot be read or does not run, the old data stay. */
+/** Refreshes the container's state. Keeps the old state if the inspection fails or the container is not running. */
 async function lookAgain(checks: HealthChecks, watched: Watched, signal: AbortSignal): Promise<void> {
   const { clock, runtime } = checks;
   const late = (): SkepError => new SkepError('Timeout', 'timed out inspecting the container');
@@ -172,12 +169,12 @@ async function lookAgain(checks: HealthChecks, watched: Watched, signal: AbortSi
     );
     if (now?.state === 'running' && now.ipAddress !== '') watched.container = now;
   } catch {
-    // The failed check still counts, because a silent engine does not speak against it.
+    // The failed check still counts, since there is no evidence that the address changed.
   }
   Object.assign(watched, { readAt: clock.monotonic(), looking: undefined });
 }
 
-/** Adds what runs in the container to the reason of a failed start. */
+/** Adds details of the container's process to a start failure. */
 async function explained(
   checks: HealthChecks,
   watched: Watched,
@@ -230,7 +227,7 @@ async function askOnce(
   }
 }
 
-/** If a command could not run, that says something about the workload only when the engine answers in time. */
+/** A command that could not run counts as a failure only if the engine itself responds in time. */
 async function judgeCommandError(
   checks: HealthChecks,
   check: Check,

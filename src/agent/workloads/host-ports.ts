@@ -29,11 +29,11 @@ export function pickPorts(
 
 export interface HostPorts {
   /**
-   * Replaces the ports of `holder` by `count` free ones, which it returns, and by the `fixed` ones. Throws
-   * `InsufficientResources` when there are too few, or a fixed one is in use.
+   * Replaces the ports of `holder` with the `fixed` ports and `count` free ones, and returns the latter. Throws
+   * `InsufficientResources` if too few are free or a fixed port is in use.
    */
   reserve(holder: string, count: number, fixed?: readonly number[]): number[];
-  /** Notes the ports of a container that was found. */
+  /** Records the ports of an adopted container. */
   adopt(holder: string, ports: readonly number[]): void;
   release(holder: string): void;
 }
@@ -65,8 +65,8 @@ export function hostPorts(range: PortRange, rng: Rng): HostPorts {
 }
 
 /**
- * The placement keeps instances with the same fixed port apart. But it does not know the ports that this cell chose for
- * others.
+ * Placement separates instances with the same fixed port, but does not know which ports this cell assigned
+ * automatically.
  */
 function heldAlready(port: number, { from, to }: PortRange): SkepError {
   return new SkepError(

@@ -21,7 +21,7 @@ function pausesOn(clock = virtualClock()): Pauses {
   return new Pauses({ runtime: fakeRuntime({ clock }), folders: undefined, clock, log: silentLog, signal });
 }
 
-test('the output of a command is stored as the log of its task, without the secrets of its instance', async () => {
+test("stores a command's output as its task's log, masking the instance's secrets", async () => {
   const world = new LogWorld();
   const { signal } = new AbortController();
   const reports: object[] = [];
@@ -47,7 +47,7 @@ test('the output of a command is stored as the log of its task, without the secr
   expect(await world.texts(log?.key ?? '')).toEqual(['is [secret db]', 'done']);
 });
 
-test('a command waits while a backup pauses its instance, also when the pause begins just then', async () => {
+test('a command waits while a backup pauses its instance, even if the pause races with its start', async () => {
   const clock = virtualClock();
   const { signal } = new AbortController();
   const reports: object[] = [];
@@ -84,7 +84,7 @@ test('a command waits while a backup pauses its instance, also when the pause be
 test.each([
   [['psql', 'postgres://ann:hunter2@db'], 'postgres://ann:[password of the command]@db'],
   [['dump hunter2'], 'dump (hidden)'],
-])('the output and the reason of a failure hide the password in %j', async (args, shown) => {
+])('masks the password in %j in both the output and the failure reason', async (args, shown) => {
   const quoted = `cannot use ${args.at(-1)}`;
   const printed = () =>
     fakeProcess({ outcome: { code: 1, output: quoted }, echoes: false, tty: false, signal });
@@ -113,7 +113,7 @@ test.each([
   }
 });
 
-test('a command in a sidecar that outlives its time limit, because it cannot be signalled, says so', async () => {
+test('reports a sidecar command that exceeds its time limit and cannot be stopped', async () => {
   const clock = virtualClock();
   const reports: object[] = [];
   const hider = () => (text: string) => text;

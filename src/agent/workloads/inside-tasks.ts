@@ -1,6 +1,6 @@
 /**
- * Tasks whose command runs inside an instance of this cell. As for any task, the command begins only after the servers
- * have stored its attempt, and only in the process that drew the attempt. So it runs at most once.
+ * Tasks whose command runs inside an instance on this cell. As with any task, the command runs at most once: it starts
+ * only after the servers have stored its attempt, and only in the agent process that generated that attempt.
  */
 
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
@@ -20,9 +20,9 @@ import type { LogWriter } from '../logs/log-store.ts';
 import type { Container, ExecOptions, ProcessStream } from '../runtime.ts';
 import { KeptOutput } from './kept-output.ts';
 
-/** The command has its attempt in this variable. So the next agent finds one that was left. */
+/** Holds the attempt ID, so a restarted agent can find an orphaned command. */
 const attemptVariable = 'SKEP_TASK_ATTEMPT';
-/** Somebody else's process without variables stays unknown for good, and must not hold the task's end back. */
+/** An unrelated process with no environment stays unidentified forever, and must not block the task's completion. */
 const leftLooksMax = 10;
 const retry = { firstMs: 100, maxMs: 5_000 } as const;
 
@@ -40,7 +40,7 @@ interface Attempt {
   isRefused?: boolean;
 }
 
-/** The host cannot signal a process in gVisor, and spares one whose end might harm the service. */
+/** The host cannot signal a process in gVisor, and does not kill one if that might harm the service. */
 const leftText = (error: unknown): string =>
   error instanceof SkepError && error.code === 'Unavailable'
     ? `, but Skep could not stop the command, so it may still be running: ${error.message}`
@@ -149,7 +149,7 @@ export class InsideTasks {
       const exitCode = await process.exitCode;
       if (!late.signal.aborted && !unwanted.signal.aborted)
         return await this.#outcomeOf(task, container, exitCode, output);
-      // Its children may have outlived it.
+      // The command's children may still be running.
       const left = await process.kill('SIGKILL').then(() => '', leftText);
       return { failed: true, failureReason: moveText({ code: 'task-limit' }) + left };
     } finally {
@@ -158,14 +158,14 @@ export class InsideTasks {
     }
   }
 
-  /** A backup pauses the instance for a moment, often at the same hour. */
+  /** Waits if a backup has paused the instance, since both are often scheduled for the same time. */
   #begin({ id }: Container, stop: AbortSignal, options: ExecOptions): Promise<ProcessStream> {
     const { runtime, volumes } = this.#cell;
     const signal = AbortSignal.any([stop, options.signal]);
     return volumes.pauses.startWhenResumed(id, signal, () => runtime.exec(id, options));
   }
 
-  /** Sends SIGTERM, and kills all its processes after the usual time. */
+  /** When `stop` aborts, sends SIGTERM, then kills all of the command's processes after the default grace period. */
   #stopAt(stop: AbortSignal, process: ProcessStream, kill: AbortController): void {
     const { clock, log } = this.#cell;
     const end = (): void => {
@@ -202,10 +202,10 @@ export class InsideTasks {
     };
   }
 
-  /** An earlier agent began it. Nobody can read its output or its exit status any more. */
+  /** Ends a command started by a previous agent, whose output and exit status can no longer be read. */
   async #endLeft(task: Task, attempt: Attempt): Promise<void> {
     const { runtime, signal } = this.#cell;
-    // The cell has reported its end, or it never began.
+    // The task never started, or the cell already reported its result.
     if (task.attempt === undefined || (!isOpenTask(task) && task.cause === undefined)) return;
     const container = this.#containerOf(task);
     const left = { variable: attemptVariable, matches: (value: string) => value === attempt.name, signal };
@@ -225,7 +225,7 @@ export class InsideTasks {
     return container?.state === 'running' ? container : undefined;
   }
 
-  /** Tries until a server answers. False: it refused, or the task is no longer open. */
+  /** Retries until a server responds. Returns false if the report is rejected or the task is no longer open. */
   async #report<N extends 'startTask' | 'completeTask'>(
     { unwanted }: Attempt,
     method: N,

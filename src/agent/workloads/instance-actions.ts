@@ -55,7 +55,10 @@ export const allowedOn = ({ config, network }: Pick<CellContext, 'config' | 'net
   bindsAddresses: network.bindsAddresses,
 });
 
-/** Throws `InvalidRequest` when the work asks for more than this cell allows. Its settings count, not what a server says. */
+/**
+ * Throws `InvalidRequest` if the workload requests privileges that this cell does not allow. Servers cannot override
+ * the local settings.
+ */
 export function requireRights(cell: Pick<CellContext, 'config' | 'network'>, work: AsksRights): void {
   const denied = rightsOf(work).filter((right) => !isAllowed(right, allowedOn(cell)));
   if (denied.length === 0) return;
@@ -98,7 +101,7 @@ export class InstanceActions {
       requireRights(cell, desired);
       refuseRemappedGvisor(cell.config.cellId, cell.engine.status.remappedTo, desired.placement.runtime);
       await cell.secrets.ensure(instance.key, desired, unwanted);
-      // Nothing starts while an image is missing.
+      // Fetch all images before starting any container.
       for (const name of isFirst ? order : []) {
         const work = lrpOfPart(desired, name);
         this.#at(instance, 'image', name);
@@ -137,7 +140,7 @@ export class InstanceActions {
   /** Starts a container that an earlier agent created but did not start. */
   async start(instance: Instance, containerId: string, sidecar?: string): Promise<void> {
     try {
-      // The host may have restarted since.
+      // A reboot may have erased the secrets since then.
       await this.#cell.secrets.ensure(instance.key, instance.desired ?? {}, this.#cell.signal);
       await this.#start(instance, containerId, sidecar);
     } catch (error) {
@@ -177,7 +180,7 @@ export class InstanceActions {
       part === instance && desired.networkMode !== 'none' && this.#cell.engine.status.isRootless !== true;
     const awaited = isReachable ? assigned.awaitedPorts : undefined;
     const plan = withAwaitedPorts(withHealthcheck(work, ofImage ?? {}), reached, awaited);
-    // A container that was found gets the whole start timeout, because nobody has checked it in the meantime.
+    // An adopted container gets the full start timeout, because it went unchecked while the agent was down.
     const health = startHealth(plan, { startedAt: now, adopted }, now);
     part.health = health;
     const ranMs = adopted === undefined ? 0 : Math.max(0, clock.now() - since);
@@ -333,7 +336,7 @@ export class InstanceActions {
     removedContainer(instance, sidecar);
   }
 
-  /** For `skep why`, and to name the container whose launch fails. */
+  /** Records the current launch step, for `skep why` and to identify the container if the launch fails. */
   #at(instance: Instance, kind: WorkerStep['kind'], sidecar?: string): void {
     instance.deed = { kind, since: this.#cell.clock.monotonic(), sidecar };
   }
@@ -384,7 +387,7 @@ export class InstanceActions {
     sidecar?: string,
   ): Promise<void> {
     const owner = networkOwner(instance);
-    // Nobody can join the network of a container that has just ended. The next step reports that crash.
+    // Joining the network of a container that just exited fails. The next step reports that container's crash instead.
     if (owner !== undefined && owner.identity.sidecar !== sidecar) {
       const part = partOf(instance, owner.identity.sidecar);
       await reread(this.#cell, [part]);
@@ -394,7 +397,7 @@ export class InstanceActions {
     this.#crashed(instance, startFailure(what, message), crashCause, sidecar);
   }
 
-  /** The disk knows of a completed run before the store does. */
+  /** Records a completed run on disk before it is reported to the store. */
   async #ended(
     instance: Instance,
     said: string,
@@ -419,7 +422,7 @@ export class InstanceActions {
       ...(ending && { isLast: true }),
     };
     instance.launchedAt = undefined;
-    // Its other containers need time to stop, and clients must turn away before.
+    // Stop routing to the instance now, since its other containers take time to stop.
     if (instance.sidecars !== undefined) this.#onHealth(instance);
     // The crash is reported when no container runs, so the next instance of this index may use the ports.
     this.#cell.hostPorts.release(instance.key);

@@ -1,4 +1,4 @@
-/** What the next container of an instance is made from. */
+/** Builds the spec and start options for an instance's next container. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -60,7 +60,7 @@ function hostPortsOf(cell: CellContext, { instanceGuid }: Instance, desired: Des
   return [...free.map((containerPort, at) => ({ containerPort, hostPort: hosts[at] ?? 0 })), ...fixed];
 }
 
-/** @param owner the container whose network it joins. Undefined: it is the first of its instance */
+/** @param owner the container whose network to join, or undefined for the instance's first container */
 export function specOf(
   cell: CellContext,
   instance: Instance,
@@ -69,7 +69,7 @@ export function specOf(
 ): ContainerSpec {
   const { instanceGuid, index, assigned } = instance;
   const desired = definitionFor(instance);
-  // The engine lists ports in an order of its own, and CF_INSTANCE_PORT names the first of the definition.
+  // Restore the definition's port order, which the engine does not keep, because CF_INSTANCE_PORT is the first port.
   const placeOf = ({ containerPort }: PortMapping) =>
     desired.ports.includes(containerPort) ? desired.ports.indexOf(containerPort) : desired.ports.length;
   const ports =
@@ -83,7 +83,7 @@ export function specOf(
   return cell.secrets.addTo(cell.devices.addTo(cell.mounts.addTo(spec)), desired);
 }
 
-/** The cell restarts the instance by itself. The crash before it is then reported with the new container. */
+/** Resets the instance for a local restart. The preceding crash is reported along with the new container. */
 export function restartedAfter(instance: Instance): void {
   const { crash } = instance;
   instance.crash = undefined;

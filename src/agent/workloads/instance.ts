@@ -1,6 +1,6 @@
 /**
- * What a cell remembers about one instance. core/instance-step.ts decides from this data. Only the worker of the
- * instance changes its container.
+ * A cell's state for one instance, and the input to core/instance-step.ts. Only the instance's worker changes its
+ * containers.
  */
 
 import { instanceName } from '../../model/ids.ts';
@@ -22,17 +22,17 @@ export interface Part extends Changeable<PartView> {
   monitor: HealthMonitor | undefined;
 }
 
-/** It is also the part of its main container. */
+/** Also serves as the `Part` of its main container. */
 export interface Instance extends Changeable<InstanceView>, Unit {
   monitor: HealthMonitor | undefined;
   sidecars?: Map<string, Part> | undefined;
-  /** It has waited for its open requests, so its containers may stop. */
+  /** True once in-flight requests have been drained, so the containers may stop. */
   hasFinished?: boolean;
-  /** By the monotonic clock, as `launchedAt`. */
+  /** On the monotonic clock, like `launchedAt`. */
   healthySince: number | undefined;
-  /** When its launch began. Undefined after it was healthy once, and for a container that was found. */
+  /** When the launch started. Undefined once the instance has been healthy, and for adopted containers. */
   launchedAt: number | undefined;
-  /** Stops a launch that nobody wants any more. */
+  /** Aborts a launch that is no longer needed. */
   launch: AbortController | undefined;
   /** What its worker is doing, for `skep why`. */
   deed: WorkerStep | undefined;
@@ -62,7 +62,7 @@ export function newInstance(names: Pick<InstanceView, 'instanceGuid' | 'guid' | 
   };
 }
 
-/** @param sidecar undefined: the main container */
+/** @param sidecar undefined selects the main container */
 export function partOf(instance: Instance, sidecar: string | undefined): Part {
   if (sidecar === undefined) return instance;
   const fresh = {
@@ -79,7 +79,7 @@ export function partOf(instance: Instance, sidecar: string | undefined): Part {
 
 export const partsOf = (instance: Instance): Part[] => [instance, ...(instance.sidecars?.values() ?? [])];
 
-/** The crash count if it crashed at this moment, by the monotonic clock. */
+/** Returns the crash count after a crash at monotonic time `at`. */
 export function crashCountAt(
   { crash, localRestart, assigned, desired, healthySince }: Instance,
   at: number,
@@ -88,7 +88,7 @@ export function crashCountAt(
   return nextCrashCount(before, healthySince !== undefined, healthySince ?? at, at, desired?.restart);
 }
 
-/** Notes what the engine has just said about the container. The checks stop when it does not run. */
+/** Records the container's latest state, and stops its checks if it is not running. */
 export function sawContainer(part: Part, container: Container | undefined): void {
   part.container = container;
   part.looked = true;
@@ -96,7 +96,7 @@ export function sawContainer(part: Part, container: Container | undefined): void
   if (container?.state !== 'running') stopMonitor(part);
 }
 
-/** The cell itself has removed the container, so nobody misses it. */
+/** Records that the cell removed the container itself, so it is not reported as vanished. */
 export function removedContainer(instance: Instance, sidecar: string | undefined): void {
   const part = partOf(instance, sidecar);
   sawContainer(part, undefined);
@@ -122,7 +122,7 @@ export async function reread(
       sawContainer(part, await runtime.inspect(part.container.id, { signal }));
 }
 
-/** Begins the steps of a running container, or continues them. True: its health checks must wait for `onReady`. */
+/** Starts or resumes a running container's steps. Returns true if health checks must wait for `onReady`. */
 export function awaitsSteps(
   cell: Pick<CellContext, 'steps'>,
   instance: Instance,
@@ -152,7 +152,7 @@ export function retireInstance(instance: Instance): void {
   instance.launch?.abort();
 }
 
-/** The container whose network the others use goes last. */
+/** Removes the containers, leaving the network owner until last. */
 export async function removeInTurn(
   { imageVolumes }: CellContext,
   containers: readonly Container[],

@@ -21,7 +21,7 @@ test('[diego 125] without a check an instance is RUNNING as soon as its process 
   expect(world.runtime.running()).toHaveLength(1);
 });
 
-test('[diego 183] an instance is told its address and ports', async () => {
+test('[diego 183] passes an instance its address and ports in environment variables', async () => {
   const world = await cellWorld();
   world.servers.desire({
     guid: 'web',
@@ -48,7 +48,7 @@ test('[diego 183] an instance is told its address and ports', async () => {
   await world.stopAgent();
 });
 
-test('[diego 120] an exit is a crash at once, with its status and the last lines', async () => {
+test('[diego 120] reports an exit as a crash immediately, with its status and last output', async () => {
   const images = {
     app: { exits: { afterMs: 5_000, code: 17 }, writes: ['listening', 'fatal: no database'] },
   };
@@ -64,7 +64,7 @@ test('[diego 120] an exit is a crash at once, with its status and the last lines
   await world.stopAgent();
 });
 
-test('the last lines are waited for while the engine is slow; a log that never comes holds up no report', async () => {
+test('waits for the last output from a slow engine, but still reports the crash if it never arrives', async () => {
   const world = await cellWorld({
     images: { app: { exits: { afterMs: 5_000, code: 17 }, writes: ['why'] } },
   });
@@ -96,7 +96,7 @@ test('[diego 126] exit 0 without a check is a crash', async () => {
   await world.stopAgent();
 });
 
-test('[diego 193] running out of memory is named', async () => {
+test('[diego 193] reports an out-of-memory kill', async () => {
   const world = await cellWorld({ images: { app: { exits: { afterMs: 1_000, code: 137, oom: true } } } });
   world.servers.desire({ guid: 'web', image: 'app' });
   world.servers.claim('web');
@@ -122,7 +122,7 @@ test('[diego 137] a container that vanishes is a crash', async () => {
   await world.stopAgent();
 });
 
-test('a death that no event told is found by the sweep', async () => {
+test('the sweep detects an exit that produced no event', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app' });
   world.servers.claim('web');
@@ -149,7 +149,7 @@ test('[diego 211] an image that cannot be pulled is a crash with the registry’
   await world.stopAgent();
 });
 
-test('a registry that is away is a crash, not a missing engine', async () => {
+test('reports an unreachable registry as a crash, not an engine outage', async () => {
   const pullError = new SkepError('Unavailable', 'registry: no route to host');
   const world = await cellWorld({ images: { app: { pullError } } });
   world.servers.desire({ guid: 'web', image: 'app' });
@@ -169,7 +169,7 @@ test('many instances of one image pull it once', async () => {
   await world.stopAgent();
 });
 
-test('[diego 220] a slow pull holds up no other instance', async () => {
+test('[diego 220] a slow pull does not delay other instances', async () => {
   const world = await cellWorld({ images: { slow: { pullMs: 120_000 } } });
   world.servers.desire({ guid: 'slow', image: 'slow' });
   world.servers.desire({ guid: 'quick', image: 'quick' });
@@ -181,7 +181,7 @@ test('[diego 220] a slow pull holds up no other instance', async () => {
   await world.stopAgent();
 });
 
-test('[diego 97] an instance that is no longer wanted while its image is pulled never runs', async () => {
+test('[diego 97] never starts an instance that is retired during its image pull', async () => {
   const world = await cellWorld({ images: { slow: { pullMs: 60_000 } } });
   world.servers.desire({ guid: 'web', image: 'slow' });
   world.servers.claim('web');
@@ -194,7 +194,7 @@ test('[diego 97] an instance that is no longer wanted while its image is pulled 
   await world.stopAgent();
 });
 
-test('a host port that something else holds is replaced by another', async () => {
+test('tries another host port if the chosen one is in use', async () => {
   const world = await cellWorld({ config: { portRange: { from: 20_000, to: 20_003 } } });
   world.runtime.occupyPorts([20_000, 20_001, 20_002]);
   world.servers.desire({ guid: 'web', image: 'app', ports: [80] });
@@ -206,8 +206,8 @@ test('a host port that something else holds is replaced by another', async () =>
   await world.stopAgent();
 });
 
-test('a fixed port that a program of the host holds is blamed on that, each time', async () => {
-  // The next instance comes while the container of the one before is still being removed.
+test('reports the conflict on every attempt when a host program holds a fixed port', async () => {
+  // The next instance starts while the previous container is still being removed.
   const world = await cellWorld({ images: { app: { removeMs: 1_000 } } });
   world.runtime.occupyPorts([8_080]);
   const fixedPorts = [{ containerPort: 80, hostPort: 8_080 }];
@@ -220,7 +220,7 @@ test('a fixed port that a program of the host holds is blamed on that, each time
   await world.stopAgent();
 });
 
-test('a paused container is not ready, and says why, until it goes on', async () => {
+test('reports a paused container as not ready until it resumes', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app' });
   world.servers.claim('web');
@@ -238,7 +238,7 @@ test('a paused container is not ready, and says why, until it goes on', async ()
   await world.stopAgent();
 });
 
-test('no host port left is said as the reason', async () => {
+test('reports host port exhaustion as the crash reason', async () => {
   const world = await cellWorld({ config: { portRange: { from: 20_000, to: 20_001 } } });
   world.servers.desire({ guid: 'web', image: 'app', ports: [80, 81, 82] });
   world.servers.claim('web');
@@ -249,7 +249,7 @@ test('no host port left is said as the reason', async () => {
   await world.stopAgent();
 });
 
-test('a privileged container is refused where the operator does not allow it', async () => {
+test('rejects a privileged container unless the operator allows it', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app', privileged: true });
   world.servers.claim('web');
@@ -259,7 +259,7 @@ test('a privileged container is refused where the operator does not allow it', a
   await world.stopAgent();
 });
 
-test('[diego 145] a retired instance gets SIGTERM, its grace, and is reported as stopped once it is gone', async () => {
+test('[diego 145] gives a retired instance SIGTERM and its grace period, then reports it stopped', async () => {
   const world = await cellWorld({ images: { stubborn: { ignoresSigterm: true } } });
   world.servers.desire({ guid: 'web', image: 'stubborn', stopGraceMs: 7_000 });
   world.servers.claim('web');
@@ -276,7 +276,7 @@ test('[diego 145] a retired instance gets SIGTERM, its grace, and is reported as
   await world.stopAgent();
 });
 
-test('[diego 227] a refused start stops the container', async () => {
+test('[diego 227] stops the container if the servers reject its start report', async () => {
   const world = await cellWorld({ images: { app: { startMs: 1_000 } } });
   world.servers.desire({ guid: 'web', image: 'app' });
   world.servers.claim('web');
@@ -290,7 +290,7 @@ test('[diego 227] a refused start stops the container', async () => {
   await world.stopAgent();
 });
 
-test('a container that nobody claims stops only after a quorum-backed answer', async () => {
+test('stops an unclaimed container only after a quorum-backed response', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app' });
   world.servers.claim('web');
@@ -309,7 +309,7 @@ test('a container that nobody claims stops only after a quorum-backed answer', a
   await world.stopAgent();
 });
 
-test('an answer that names the container keeps it running', async () => {
+test('keeps an unassigned container running if the servers confirm it', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app' });
   const instanceGuid = world.servers.claim('web');
@@ -328,7 +328,7 @@ test('an answer that names the container keeps it running', async () => {
   await world.stopAgent();
 });
 
-test('a restored store is told what runs that it does not know, also when that is nothing', async () => {
+test('reports unassigned containers to a restored store, even if there are none', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app' });
   const instanceGuid = world.servers.claim('web');
@@ -353,7 +353,7 @@ test('a restored store is told what runs that it does not know, also when that i
   await world.stopAgent();
 });
 
-test('a message of an older revision takes nothing away', async () => {
+test('ignores assignments from an older revision', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app' });
   world.servers.claim('web');
@@ -364,7 +364,7 @@ test('a message of an older revision takes nothing away', async () => {
   await world.stopAgent();
 });
 
-test('forty instances start, and none of it leaves a timer behind', async () => {
+test('starts forty instances on distinct ports without leaking timers', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app', ports: [80], instances: 40 });
   for (let index = 0; index < 40; index++) world.servers.claim('web', index);

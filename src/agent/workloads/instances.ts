@@ -1,6 +1,6 @@
 /**
- * All instances on this cell. Assignments, lists of containers and events only change what the cell knows. The worker
- * of each instance then takes one step after the other until nothing is left to do.
+ * All instances on this cell. Assignments, container lists and events only update state. Each instance's worker then
+ * takes one step at a time until nothing is left to do.
  */
 
 import { type AssignedLrp, isSameHostname } from '../../api/cells/cell-protocol.ts';
@@ -38,7 +38,7 @@ import { keptContainers } from './kept-containers.ts';
 import { logEndOf } from './log-end.ts';
 import { type ListMark, type PassiveStep, Units } from './units.ts';
 
-/** How many kept containers go at once when the disk is full. */
+/** How many retained containers are removed at a time when the disk is full. */
 const givenUpAtOnce = 8;
 
 type ReportName = InstanceReport['method'];
@@ -54,7 +54,7 @@ export class Instances {
   readonly #kept = keptContainers();
   readonly #actions: InstanceActions;
   readonly #units: Units<Instance, ReportName, ActiveStep>;
-  /** The cell has listed the containers from before this agent. Until then it starts nothing. */
+  /** True once preexisting containers have been listed. Nothing starts before then. */
   #hasListed = false;
 
   constructor(cell: CellContext) {
@@ -84,7 +84,7 @@ export class Instances {
     return this.#units.count;
   }
 
-  /** Whether the cell has listed the containers from before this agent. */
+  /** True once preexisting containers have been listed. */
   get hasListed(): boolean {
     return this.#hasListed;
   }
@@ -93,7 +93,7 @@ export class Instances {
     return this.#units.get(instanceGuid);
   }
 
-  /** A container that is only kept for its log counts too. */
+  /** Includes containers that are retained only for their logs. */
   has(instanceGuid: string): boolean {
     return (
       this.get(instanceGuid) !== undefined ||
@@ -122,16 +122,15 @@ export class Instances {
   }
 
   /**
-   * Takes in the list of all containers.
-   * @param mark the result of `beginList`, from before the list was made
+   * Reconciles state with the full container list.
+   * @param mark the result of `beginList`, taken before the list was requested
    */
   observe(containers: readonly Container[], mark: ListMark): void {
     this.#hasListed = true;
     const listed = Map.groupBy(containers, ({ identity }) => identity.instanceGuid);
     for (const container of containers) {
       const { instanceGuid, guid, index, sidecar } = container.identity;
-      // A container was kept for its log and runs again. The cell asks the servers about it, as for any unknown
-      // container.
+      // A retained container that is running again is confirmed with the servers like any unknown container.
       if (container.state === 'running') this.#kept.release(container.id);
       if (this.#units.get(instanceGuid) !== undefined || this.#kept.has(container.id)) continue;
       const instance = this.#units.add(newInstance({ instanceGuid, guid, index }));
@@ -139,13 +138,13 @@ export class Instances {
       instance.looked = true;
     }
     for (const instance of this.#units.all) this.#compare(instance, listed.get(instance.key) ?? [], mark);
-    // Somebody may have removed a container that is kept.
+    // A retained container may have been removed externally.
     const ids = new Set(containers.map(({ id }) => id));
     for (const { id } of this.#kept.all) if (!ids.has(id)) this.#kept.release(id);
     this.#cell.secrets.look();
   }
 
-  /** Something happened to the container, so it is looked at now. */
+  /** Schedules an immediate inspection of the instance's containers. */
   touch(instanceGuid: string): void {
     this.#units.touch(instanceGuid);
   }
@@ -155,36 +154,35 @@ export class Instances {
     this.#units.retryReports();
   }
 
-  /** Instances with a container that no assignment names. */
+  /** Returns instances that have a container but no assignment. */
   unclaimed(): Instance[] {
     return this.#units.unclaimed();
   }
 
-  /** A majority of the servers said that these do not belong to this cell. */
+  /** Called when a quorum has confirmed that these instances do not belong to this cell. */
   disown(instances: readonly Instance[]): void {
     this.#units.disown(instances);
   }
 
-  /** Containers that have crashed, and are here only for their logs. */
+  /** Crashed containers retained for their logs. */
   get kept(): readonly Container[] {
     return this.#kept.all;
   }
 
   /**
-   * A server answered which of the kept containers belong to an LRP that exists. The others are removed.
-   *
-   * @param wanted their instance guids. Undefined: the server is too old to say
+   * Removes the retained containers whose LRPs no longer exist.
+   * @param wanted the instance GUIDs to keep, or undefined if the server is too old to report them
    */
   heardOfKept(asked: readonly Container[], wanted: readonly string[] | undefined): void {
     this.#removeAll(this.#kept.heard(asked, wanted, this.#cell.clock.now()));
   }
 
-  /** The disk of the containers is full, so the oldest that are kept go. */
+  /** Removes the oldest retained containers to free disk space. */
   makeRoom(): void {
     this.#removeAll(this.#kept.giveUp(givenUpAtOnce));
   }
 
-  /** The container of an instance. `previous`: the crashed one before it. */
+  /** Returns an instance's container, or its last crashed container if `previous` is set. */
   find({ instanceGuid, index, sidecar, hasNetwork }: StreamTarget, previous: boolean): Container | undefined {
     const instance = this.#units.get(instanceGuid);
     if (hasNetwork === true) return instance && networkOwner(instance);
@@ -194,7 +192,7 @@ export class Instances {
     return this.#justCrashed(wanted, sidecar) ?? this.#kept.find(wanted, sidecar);
   }
 
-  /** What the cell knows about the end of a container. Nothing for tasks, and after a restart of the agent. */
+  /** Returns the cell's details about a container's exit. Empty for tasks, and after an agent restart. */
   endOf(container: Container): LogEnd {
     const { clock } = this.#cell;
     const instance = this.#units.get(container.identity.instanceGuid);
@@ -202,7 +200,7 @@ export class Instances {
     return logEndOf(instance, clock.monotonic(), clock.now(), container.identity.sidecar);
   }
 
-  /** The crash is reported before the container is kept. */
+  /** Covers the interval between reporting a crash and retaining its container. */
   #justCrashed(
     { guid, index }: { readonly guid: string; readonly index: number },
     sidecar?: string,
@@ -215,9 +213,8 @@ export class Instances {
   }
 
   /**
-   * What the cell is doing with an instance. Undefined: it does not know the instance.
-   *
-   * @param index of an instance that has no container now, because it crashed
+   * Returns what the cell is doing with an instance, or undefined if the instance is unknown.
+   * @param index identifies a crashed instance that currently has no container
    */
   tell(instanceGuid: string, index?: StreamTarget['index']): InstanceActivity | undefined {
     const { clock, config, engine, images } = this.#cell;
@@ -247,7 +244,7 @@ export class Instances {
     return this.#units.all.flatMap((instance) => heldOf(instance) ?? []);
   }
 
-  /** Containers that run now, also sidecars. */
+  /** Returns the running containers, including sidecars. */
   running(): Container[] {
     return this.#units.all.flatMap(containersIn).filter(({ state }) => state === 'running');
   }
@@ -278,8 +275,8 @@ export class Instances {
   }
 
   /**
-   * A new instance has no container yet, because all existing ones are known. An instance that should run already must
-   * have one.
+   * All existing containers are already known, so a new instance has none. One recorded as RUNNING must still be looked
+   * up.
    */
   #addAssigned(instanceGuid: string, lrp: AssignedLrp): Instance {
     const { guid, index, state } = lrp.actual;
@@ -289,7 +286,7 @@ export class Instances {
   }
 
   #compare(instance: Instance, listed: readonly Container[], mark: ListMark): void {
-    // If the worker changed the container after the list was asked for, the list is too old.
+    // The list is stale if the worker changed the container after it was requested.
     const isStale = instance.looked && (instance.busy || instance.changedAt > mark.sequence);
     if (!isStale) for (const one of listed) sawContainer(partOf(instance, one.identity.sidecar), one);
     if (mark.known.has(instance.key)) instance.looked = true;
@@ -300,7 +297,7 @@ export class Instances {
       if (container !== undefined && !isListed(name)) this.touch(instance.key);
   }
 
-  /** If the engine refuses, the next list of containers brings the container back. */
+  /** If a removal fails, the next container list picks the container up again. */
   #removeAll(containers: readonly Container[]): void {
     for (const [key, own] of Map.groupBy(containers, ({ identity }) => identity.instanceGuid))
       this.#units.workers.run(`kept ${key}`, () => removeInTurn(this.#cell, own));
@@ -346,7 +343,7 @@ function exposedBy({ network }: CellContext, instance: Instance): ReturnType<Cel
   return held === undefined ? [] : network.exposedBy(held);
 }
 
-/** For people and metrics. No decision depends on it. */
+/** Used only for display and metrics. */
 function stageOf(instance: Instance): InstanceStage {
   const { assigned, crash, health } = viewOfPart(instance, awaitedSidecar(instance));
   if (assigned === undefined) return 'unclaimed';

@@ -17,7 +17,7 @@ const dead = (id: string, index = 0, finishedAt = 0): Container => ({
 });
 const ids = (containers: readonly Container[]): string[] => containers.map(({ id }) => id);
 
-test('the newest of each index is kept, whatever the order they come in', () => {
+test('keeps the newest container per index, regardless of arrival order', () => {
   const kept = keptContainers();
   expect(ids(kept.keep(dead('b', 0, 20), 30))).toEqual([]);
   expect(ids(kept.keep(dead('other', 1, 10), 30))).toEqual([]);
@@ -28,7 +28,7 @@ test('the newest of each index is kept, whatever the order they come in', () => 
   expect(ids(kept.keep(dead('c', 0, 30), 40))).toEqual([]);
 });
 
-test('it stays while its LRP exists, and goes with it', () => {
+test('keeps a container until its LRP is removed', () => {
   const kept = keptContainers();
   const [a, b] = [dead('a', 0), dead('b', 1)];
   for (const one of [a, b]) kept.keep(one, 0);
@@ -37,7 +37,7 @@ test('it stays while its LRP exists, and goes with it', () => {
   expect(ids(kept.all)).toEqual(['b']);
 });
 
-test('an answer about a container that has been replaced meanwhile changes nothing', () => {
+test('ignores a response about a container that has since been replaced', () => {
   const kept = keptContainers();
   const old = dead('old');
   kept.keep(old, 0);
@@ -46,7 +46,7 @@ test('an answer about a container that has been replaced meanwhile changes nothi
   expect(kept.has('new')).toBe(true);
 });
 
-test('a server that cannot say whether the LRP exists: it goes a day after somebody last said so', () => {
+test('with an older server, drops a container a day after its LRP was last confirmed', () => {
   const kept = keptContainers();
   const a = dead('a');
   kept.keep(a, 0);
@@ -55,7 +55,7 @@ test('a server that cannot say whether the LRP exists: it goes a day after someb
   expect(ids(kept.heard([a], undefined, 34 * hour))).toEqual(['a']);
 });
 
-test('one that is released is kept no more, and others stay', () => {
+test('release drops only the given container', () => {
   const kept = keptContainers();
   kept.keep(dead('a', 0), 0);
   kept.keep(dead('b', 1), 0);
@@ -63,7 +63,7 @@ test('one that is released is kept no more, and others stay', () => {
   expect([kept.has('a'), kept.has('b')]).toEqual([false, true]);
 });
 
-test('there is a bound over all indexes: what ended first goes, whatever the order they came in', () => {
+test('evicts the earliest exit at the overall limit, regardless of arrival order', () => {
   const kept = keptContainers();
   for (let index = 0; index < 256; index++)
     expect(kept.keep(dead(`c${index}`, index, 1_000 - index), 0)).toEqual([]);

@@ -1,6 +1,6 @@
 /**
- * Keeps crashed containers, so that people can read their logs. Of each index the newest one stays, with its sidecars,
- * until its LRP is removed. When there are too many, or the disk is full, the oldest go first.
+ * Retains crashed containers so their logs can be read. The newest for each index is kept, with its sidecars, until its
+ * LRP is removed. The oldest are evicted when there are too many or the disk is full.
  */
 import type { LogEnd } from '../../api/cells/log-end.ts';
 import { instanceName, type Millis } from '../../model/ids.ts';
@@ -9,29 +9,29 @@ import { type Container, containerKey } from '../core/container.ts';
 
 /** For all indexes together. */
 export const keptMax = 256;
-/** Servers of older releases do not say which LRPs exist. Then a container goes after this time. */
+/** Retention period when the servers are too old to report which LRPs exist. */
 const unheardMs = 24 * 3_600_000;
 
 interface Kept {
   readonly container: Container;
   readonly endedAt: Millis;
   readonly end: LogEnd;
-  /** When a server last said that its LRP exists. */
+  /** When a server last confirmed that the LRP exists. */
   heardAt: Millis;
 }
 
 export interface KeptContainers {
-  /** Those that are kept now. */
+  /** The currently retained containers. */
   readonly all: readonly Container[];
   /**
-   * Keeps a container. Returns those that must be removed for it.
-   * @param end what the cell knows about its end
+   * Retains a container, and returns the evicted ones, which the caller must remove.
+   * @param end the cell's details about its exit
    */
   keep(container: Container, now: Millis, end?: LogEnd): Container[];
-  /** What the cell knew about the end of a container. */
+  /** Returns the recorded details of a container's exit. */
   endOf(containerId: string): LogEnd;
   has(containerId: string): boolean;
-  /** Stops keeping a container, because it runs again. */
+  /** Stops retaining a container that is running again or is gone. */
   release(containerId: string): void;
   /** Finds the container by index, or by the instance guid that it had. */
   find(
@@ -39,14 +39,12 @@ export interface KeptContainers {
     sidecar?: string,
   ): Container | undefined;
   /**
-   * Takes in what a server said, and returns the containers that must be removed.
-   *
-   * @param asked the containers that the question was about
-   *
-   * @param wanted instance guids of those whose LRP exists. Undefined: the server is too old to say
+   * Applies a server's response, and returns the containers to remove.
+   * @param asked the containers in the request
+   * @param wanted instance GUIDs of those whose LRP exists, or undefined if the server is too old to report them
    */
   heard(asked: readonly Container[], wanted: readonly string[] | undefined, now: Millis): Container[];
-  /** Gives up the oldest. Returns them, because they must be removed. */
+  /** Evicts the oldest containers and returns them for removal. */
   giveUp(count: number): Container[];
 }
 

@@ -8,17 +8,17 @@ function kept(...parts: readonly (string | Uint8Array)[]): string {
   return output.text;
 }
 
-test('a secret and a letter that come in pieces are put together first', () => {
+test('reassembles secrets and multibyte characters split across chunks', () => {
   const letter = Buffer.from('ü');
   expect(kept('a hunt', 'er-2\n', letter.subarray(0, 1), letter.subarray(1))).toBe('a [secret]\nü\n');
 });
 
-test('only the end stays, and says so', () => {
+test('keeps only the tail, with a truncation notice', () => {
   const text = kept('many lines\n'.repeat(50_000), 'last\n');
   expect(text).toMatch(/^\[earlier output was not kept\]\nmany lines\n.*\nlast\n$/s);
   expect(text.length).toBeLessThan(16_100);
 });
 
-test('a line that is too long is not cut within a secret', () => {
+test('omits an overlong line instead of cutting it mid-secret', () => {
   expect(kept(`${'x'.repeat(15_995)}hunter-2`, '\nend\n')).toBe('[line omitted: too long]\nend\n');
 });

@@ -1,4 +1,4 @@
-/** The end of what a command inside an instance writes. The engine keeps no log of such a command. */
+/** Keeps the output tail of a command run inside an instance. The engine does not log such commands. */
 
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { Socket } from '../../base/socket.ts';
@@ -7,10 +7,10 @@ import { drain, sendControl } from '../links/send.ts';
 import type { LogsRequest } from '../links/stream-service.ts';
 import type { LogLine } from '../runtime.ts';
 
-/** It goes into the record of the task, whose result has at most 51,200 bytes. */
+/** The output is stored as the task's result, which is limited to 51,200 bytes. */
 export const maxChars = 16_000;
 const droppedText = '[earlier output was not kept]';
-/** A part of a line could end within a secret, which would then not be hidden. */
+/** Long lines are omitted, because truncating one mid-secret would defeat masking. */
 const longLineText = '[line omitted: too long]';
 
 type Stream = LogLine['stream'];
@@ -28,7 +28,7 @@ export class KeptOutput {
     this.#hide = hide;
   }
 
-  /** What a record has kept. */
+  /** Restores output from a task record. */
   static of(text: string, at: number): KeptOutput {
     const output = new KeptOutput((line) => line);
     const lines = text === '' ? [] : text.replace(/\n$/, '').split('\n');
@@ -44,7 +44,7 @@ export class KeptOutput {
     this.#keep(parts.map((text) => ({ at, stream, text })));
   }
 
-  /** Hides the secrets for good, because the cell forgets them with the instance. */
+  /** Masks the secrets permanently, because the cell discards them along with the instance. */
   end(at: number): void {
     const streams = (['stdout', 'stderr'] as const).filter((stream) => this.#open[stream].text !== '');
     this.#keep(streams.map((stream) => ({ at, stream, text: this.#open[stream].text })));
@@ -79,7 +79,7 @@ export class KeptOutput {
     await sendControl(socket, { kind: 'exit' });
   }
 
-  /** @param first counts the dropped lines too */
+  /** @param first a line index that includes dropped lines */
   #from(first: number): LogLine[] {
     const lines = this.#lines.slice(Math.max(0, first - this.#dropped));
     return lines.map((line) => ({ ...line, text: this.#hide(line.text) }));

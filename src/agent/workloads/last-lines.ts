@@ -1,4 +1,4 @@
-/** Reads what a container wrote last, which tells people why it ended. */
+/** Reads a container's last output, to help explain why it exited. */
 
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -12,10 +12,10 @@ import type { Container, LogLine } from '../runtime.ts';
 
 /** A busy host needs seconds to read a log. */
 const deadlineMs = 3_000;
-/** An older line counts only if a stack trace leads from it to these. */
+/** Older lines are included only as part of a stack trace that continues into the recent ones. */
 const recentLines = 40;
 
-/** If the log cannot be read in time, the end is reported without it. */
+/** If the log cannot be read in time, the exit is reported without it. */
 export async function readLastLines(
   cell: CellContext,
   container: Container,
@@ -26,7 +26,7 @@ export async function readLastLines(
   const late = (): SkepError => new SkepError('Timeout', 'timed out reading the log');
   try {
     await withDeadline(cell.clock, deadlineMs, cell.signal, late, async (signal) => {
-      // After a restart of the host the values are gone, but the log is not.
+      // A reboot erases the secrets but not the log, so fetch them again.
       await cell.secrets.ensure(identity.instanceGuid, work, signal);
       const hide = await cell.secrets.logHider(container, signal);
       for await (const line of cell.runtime.logs(containerId, { follow: false, tail: traceLinesMax, signal }))
@@ -40,8 +40,8 @@ export async function readLastLines(
 }
 
 /**
- * Why a container ended. The kernel may have refused a program for another CPU architecture. That is not checked before the
- * start, because some hosts emulate other CPUs.
+ * Determines why a container exited, including a CPU architecture mismatch. That is not checked before the start,
+ * because some hosts emulate other CPUs.
  */
 export async function endCause(
   { runtime, signal }: CellContext,

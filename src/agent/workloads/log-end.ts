@@ -1,4 +1,4 @@
-/** What a cell knows about the end of an instance beside what the engine says, for the note at the end of its log. */
+/** Supplies the cell's own details about an instance's exit, for the note at the end of its log. */
 import type { LogEnd } from '../../api/cells/log-end.ts';
 import type { Millis } from '../../model/ids.ts';
 import { crashBackoffMs } from '../../model/restart-policy.ts';
@@ -7,8 +7,7 @@ import { whyUnwanted } from '../core/instance-step.ts';
 import { crashCountAt, type Instance, partOf } from './instance.ts';
 
 /**
- * The cell counts crashes by the same rules as the servers, so it knows when they start the instance again.
- *
+ * Predicts the restart time by counting crashes the same way the servers do.
  * @param monotonic the monotonic clock at `now`
  */
 export function logEndOf(instance: Instance, monotonic: number, now: Millis, sidecar?: string): LogEnd {

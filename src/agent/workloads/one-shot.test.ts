@@ -1,4 +1,4 @@
-/** What a cell does with instances that may end for good. */
+/** Tests instances that can run to completion. */
 import { expect, test } from 'vitest';
 import { cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import type { RestartPolicy } from '../../model/definition.ts';
@@ -17,7 +17,7 @@ test.each([
   ['may', 0, 0],
   ['may', 1, 1],
 ] as const)(
-  'without servers, %s with status %i is started %i more times',
+  'without servers, completes=%s with exit status %i restarts %i times',
   async (completes, status, starts) => {
     const { world, id } = await running(completes);
     world.servers.mode('no-quorum');
@@ -42,7 +42,7 @@ test('without servers, the cell follows the restart policy', async () => {
   await world.stopAgent();
 });
 
-test('it says when it did not see the end, because the host may have shut the container down', async () => {
+test('flags an unobserved exit, which a host shutdown may have caused', async () => {
   const { world, id } = await running('may');
   await world.stopAgent();
   world.runtime.exit(id, 0);

@@ -10,7 +10,7 @@ test.each([
   ['/srv/missing', false, 'does not exist'],
   ['/srv/link', false, '/opt/other, which the application is not allowed to mount'],
   ['/opt/other', false, 'allowFolders'],
-])('the host directory %s, made by the start: %s', async (source, isMade, text) => {
+])('validates host directory %s (created on start: %s)', async (source, isMade, text) => {
   const cell = { engine: { isAwayAfter: async () => false } } as unknown as CellContext;
   const paths = fakeHostPaths({ writable: ['/srv'] }, new Map([['/srv/link', '/opt/other']]));
   const hostPaths = [{ source, isMade, readOnly: false }];

@@ -1,6 +1,6 @@
 /**
- * Gets the images of an instance that this cell will start, looks at its host directories, and begins the snapshots of its
- * volumes. It changes no data.
+ * Prepares for an instance's start: fetches its images, validates its bind mounts and starts its volume snapshots.
+ * Changes no data.
  */
 
 import type { Prepared, PrepareRequest } from '../../api/cells/preparation.ts';
@@ -26,7 +26,7 @@ export async function prepareStart(
       if (request.snapshots?.includes(record.volumeId) === true) await snapshots.prepare(record, signal);
     return {};
   } catch (error) {
-    // Such as a server that was away when the cell asked for the login.
+    // Temporary errors, such as a server being unreachable when the cell fetched registry credentials.
     const mayPass = error instanceof SkepError && error.retryable && !(error instanceof StartError);
     if (mayPass || signal.aborted || (await engine.isAwayAfter(error))) throw error;
     return { failure: messageOf(error) };

@@ -29,7 +29,7 @@ test.each([
   [204, false],
   [301, false],
   [500, false],
-])('[diego 148] an HTTP check and status %i', async (status, ok) => {
+])('[diego 148] an HTTP check passes only on 200: status %i', async (status, ok) => {
   const port = await listen(web(status));
   const result = await prober.probe({ kind: 'http', port, path: '/ping', ...pace }, '127.0.0.1', { signal });
   expect(result.ok).toBe(ok);
@@ -40,7 +40,7 @@ test.each([
   }
 });
 
-test('[diego 150] a refused HTTP request', async () => {
+test('[diego 150] an HTTP check reports a refused connection', async () => {
   const port = await listen(web(200));
   servers.splice(0).forEach((server) => server.close());
   const result = await prober.probe({ kind: 'http', port, path: '/ping', ...pace }, '127.0.0.1', { signal });
@@ -50,7 +50,7 @@ test('[diego 150] a refused HTTP request', async () => {
   });
 });
 
-test('[diego 151] a TCP check, open and refused', async () => {
+test('[diego 151] a TCP check passes on an open port and reports a refused connection', async () => {
   const port = await listen(createTcp((socket) => socket.destroy()));
   const check = { kind: 'tcp', port, ...pace } as const;
   expect(await prober.probe(check, '127.0.0.1', { signal })).toEqual({ ok: true });
@@ -61,7 +61,7 @@ test('[diego 151] a TCP check, open and refused', async () => {
   });
 });
 
-test('a server that never answers ends with the signal', async () => {
+test('aborts a check against an unresponsive server', async () => {
   const port = await listen(createServer(() => undefined));
   const stop = new AbortController();
   const asked = prober.probe({ kind: 'http', port, path: '/ping', ...pace }, '127.0.0.1', {
@@ -71,8 +71,8 @@ test('a server that never answers ends with the signal', async () => {
   await expect(asked).rejects.toThrow('too late');
 });
 
-test('without a descriptor to ask with, nothing is said of the workload', () => {
-  // The limit is below every descriptor that the program can get. A thread of Node that closes one changes nothing.
+test('throws instead of failing the check when out of file descriptors', () => {
+  // The limit is below any descriptor the program could get, even if a Node thread closes one.
   const program = `
     import { execFileSync } from 'node:child_process';
     import { networkProber } from '${new URL('./prober.ts', import.meta.url).href}';

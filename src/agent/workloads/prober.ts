@@ -1,6 +1,6 @@
 /**
- * Runs health checks over the network. They go to the address of the container itself. On host ports, the engine
- * accepts connections even when nothing listens behind them.
+ * Runs network health checks against the container's own address, because on host ports the engine accepts connections
+ * even when nothing is listening.
  */
 
 import { Agent, request } from 'node:http';
@@ -17,8 +17,8 @@ export type ProbeResult = { readonly ok: true } | { readonly ok: false; readonly
 
 export interface Prober {
   /**
-   * Runs one check. A failed check is a result and not an error. It throws when this host itself could not check, for
-   * example because it has no memory, and when the signal aborts. The caller uses the signal for the timeout.
+   * Runs one check and returns the result, pass or fail. Throws only if the host could not run it, such as when out of
+   * memory, or if the signal aborts. The caller enforces the timeout through the signal.
    */
   probe(
     check: NetworkCheck,

@@ -1,4 +1,6 @@
-/** What this cell notes for a restored store: the runs of one-shot instances, and the last starts of LRPs with mounts. */
+/**
+ * Local records that a restored store needs: the runs of one-shot instances, and the last starts of LRPs with mounts.
+ */
 
 import type { AssignedLrp } from '../../api/cells/cell-protocol.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -38,7 +40,7 @@ interface Options {
   readonly log: Log;
   readonly signal: AbortSignal;
   assigned(): Assigned;
-  /** The presence has changed. */
+  /** Called when the presence fields change. */
   onChange(): void;
 }
 
@@ -60,7 +62,10 @@ export class RunNotes {
     };
   }
 
-  /** What to report of an instance without a container, in place of a start. Undefined: it may start. */
+  /**
+   * Returns the outcome to report instead of starting an instance that has or may have already run. Undefined if it may
+   * start.
+   */
   earlierEnd({ actual, run }: AssignedLrp): { reason: string; cause: KnownCause } | undefined {
     const own = this.#notes.runs.find((one) => one.instanceGuid === actual.instanceGuid && one.hasCompleted);
     const endedAt = own?.at ?? run?.completedAt;
@@ -122,7 +127,7 @@ export class RunNotes {
     await this.#save(guid, { runs });
   }
 
-  /** A full disk loses the note, and holds up no instance. */
+  /** On a full disk, the note is lost rather than blocking the instance. */
   async #save(guid: string, change: Partial<Notes>): Promise<void> {
     const { runFile, log, signal } = this.#options;
     this.#notes = { ...this.#notes, ...change };

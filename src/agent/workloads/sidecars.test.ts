@@ -1,4 +1,4 @@
-/** A whole cell with a fake engine and fake servers runs instances with sidecars. */
+/** Tests instances with sidecars in a complete cell, with a fake engine and fake servers. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -36,7 +36,7 @@ async function fixture(lrp: Partial<DesiredLrpInput>, options: CellWorldOptions 
     ...world,
     actual,
     named,
-    /** The containers that got this call, in its order. */
+    /** Returns the containers that received this engine call, in call order. */
     did: (verb: string) =>
       runtime.calls
         .filter((call) => call.startsWith(`${verb} `))
@@ -52,7 +52,7 @@ async function fixture(lrp: Partial<DesiredLrpInput>, options: CellWorldOptions 
   };
 }
 
-test('the first container has the network, and they stop in the reverse order of their starts', async () => {
+test('the first container owns the network, and containers stop in reverse start order', async () => {
   const world = await fixture({ ports: [8080], hostname: 'shop' });
   await world.run();
   expect(world.did('start')).toEqual(['vpn', 'main', 'proxy']);
@@ -74,7 +74,7 @@ test('the first container has the network, and they stop in the reverse order of
   expect(world.runtime.containers.size).toBe(0);
 });
 
-test('the main container waits for the check of a VPN, and clients wait for that of a proxy', async () => {
+test("the main container waits for a VPN sidecar's check, and RUNNING waits for a proxy's", async () => {
   const world = await fixture(
     {
       checks: tcp(8080),
@@ -111,7 +111,7 @@ test('a sidecar may wait until the main container is healthy, or until another o
   expect(world.did('start')).toHaveLength(3);
 });
 
-test('a readiness check of a sidecar that fails takes the instance out of service', async () => {
+test('a failing sidecar readiness check takes the instance out of service', async () => {
   const world = await fixture(
     { sidecars: [{ ...proxy, readinessChecks: tcp(80) }] },
     { images: { proxy: listens(80, 0, 10_000) } },
@@ -123,7 +123,7 @@ test('a readiness check of a sidecar that fails takes the instance out of servic
 });
 
 test.each(['vpn', 'proxy'])(
-  '[diego 136] when the sidecar %s exits, clients turn away, the rest stops, and the instance has crashed',
+  '[diego 136] when sidecar %s exits, the instance leaves routing, stops its other containers and reports a crash',
   async (name) => {
     const world = await fixture({ completes: 'may' }, { images: { app: { ignoresSigterm: true } } });
     await world.run();
@@ -142,7 +142,7 @@ test.each(['vpn', 'proxy'])(
   },
 );
 
-test('a sidecar that ends before the main container can join it has the blame', async () => {
+test('attributes the crash to a sidecar that exits before the main container can join its network', async () => {
   const images = {
     vpn: { exits: { afterMs: 5, code: 3 }, writes: ['no such country'] },
     app: { startMs: 50 },
@@ -154,7 +154,7 @@ test('a sidecar that ends before the main container can join it has the blame', 
   );
 });
 
-test('a failed check and a removed container of a sidecar are crashes too', async () => {
+test('reports a crash when a sidecar fails its check or its container is removed', async () => {
   const checked = await fixture(
     { sidecars: [{ ...vpn, checks: tcp(9) }] },
     { images: { vpn: listens(9, 0, 9_000) } },
@@ -170,7 +170,7 @@ test('a failed check and a removed container of a sidecar are crashes too', asyn
   expect((await removed.crash()).crashCause).toEqual({ code: 'vanished', sidecar: 'proxy' });
 });
 
-test('nothing starts when the image of a sidecar is missing, or the cell does not allow its rights', async () => {
+test("starts nothing if a sidecar's image is missing or its privileges are not allowed", async () => {
   const missing = await fixture({}, { images: { vpn: {}, app: {} }, onlyKnownImages: true });
   missing.servers.claim('web');
   expect(await missing.crash()).toMatchObject({ crashCause: { sidecar: 'proxy' } });
@@ -180,7 +180,7 @@ test('nothing starts when the image of a sidecar is missing, or the cell does no
   expect([...missing.did('create'), ...denied.did('create')]).toEqual([]);
 });
 
-test('an agent that restarts at any moment of the start creates no container twice, and adopts them all', async () => {
+test('adopts all containers without duplicates after an agent restart at any point during startup', async () => {
   const slow = { createMs: 100, startMs: 100 };
   for (let afterMs = 50; afterMs < 900; afterMs += 100) {
     const world = await fixture({}, { images: { vpn: slow, app: slow, proxy: slow } });
@@ -196,7 +196,7 @@ test('an agent that restarts at any moment of the start creates no container twi
   }
 });
 
-test('containers that no server knows stop in their order, also under a new agent', async () => {
+test('stops unassigned containers in order, even after an agent restart', async () => {
   const world = await fixture({});
   await world.run();
   await world.stopAgent();
@@ -206,7 +206,7 @@ test('containers that no server knows stop in their order, also under a new agen
   expect(world.did('stop')).toEqual(['proxy', 'main', 'vpn']);
 });
 
-test('without servers the cell restarts all containers by itself', async () => {
+test('restarts all containers locally while the servers are down', async () => {
   const world = await fixture({});
   await world.run();
   world.servers.mode('down');
@@ -216,7 +216,7 @@ test('without servers the cell restarts all containers by itself', async () => {
   expect(world.runtime.containers.size).toBe(3);
 });
 
-test('of a crash loop only the last containers stay for their logs, until the LRP is removed', async () => {
+test('in a crash loop, retains only the latest containers, until the LRP is removed', async () => {
   const world = await fixture({}, { images: { proxy: { exits: { afterMs: 1_000, code: 1 } } } });
   for (let count = 1; count <= 3; count++) {
     world.servers.claim('web');

@@ -18,7 +18,7 @@ const assigned = (lrp: Parameters<typeof buildDesired>[0], index = 0) => ({
   actual: buildActual({ index }),
 });
 
-test('only an instance with data and without a hostname of its own gets a stable one', () => {
+test('gives a stable hostname only to instances with data and no explicit hostname', () => {
   const mounts = [bind('/srv/mq')];
   const nameOf = (...args: Parameters<typeof assigned>) => stableHostname(assigned(...args), undefined);
   // Data is stored under this name, so the hash must never change.

@@ -1,4 +1,4 @@
-/** Carries out the steps for an attempt at a task: creates, starts, finishes, stops and removes its container. */
+/** Executes the steps of a task attempt: creates, starts, finishes, stops and removes its container. */
 
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -20,19 +20,22 @@ import { endCause, readLastLines } from './last-lines.ts';
 import type { TaskClient } from './task-client.ts';
 import { freshUnit, type Unit } from './unit-workers.ts';
 
-/** Then the task goes back to the servers with the reason. So `skep why` shows it, and a hold does not wait for it. */
+/**
+ * After this wait, the task is returned to the servers with the reason, so `skep why` shows it and a hold does not wait
+ * for it.
+ */
 const mountPatienceMs = 15_000;
 
-// What a cell remembers about one attempt. core/task-step.ts decides from this data.
+// A cell's state for one attempt, and the input to core/task-step.ts.
 
 type Changeable<T> = { -readonly [K in keyof T]: T[K] };
 
 export interface TaskAttempt extends Changeable<TaskView>, Unit {
-  /** The last record. Undefined for a container that was only found. */
+  /** The latest task record. Undefined for a container discovered without one. */
   definition: Task | undefined;
-  /** Stops a launch that nobody wants any more. */
+  /** Aborts a launch that is no longer needed. */
   launch: AbortController | undefined;
-  /** Only an interactive task has one. */
+  /** Set only for interactive tasks. */
   client?: TaskClient;
 }
 
@@ -65,7 +68,7 @@ export function sawTaskContainer(attempt: TaskAttempt, container: Container | un
   attempt.looked = true;
 }
 
-/** gVisor keeps changes outside of mounts to itself, so the engine finds no such file. */
+/** Under gVisor, files written outside mounts are invisible to the engine. */
 function whyUnread(error: unknown, path: string, runtime: string | undefined): string {
   if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') return messageOf(error);
   return isGvisor(runtime)
@@ -81,8 +84,8 @@ export class TaskActions {
   }
 
   /**
-   * Creates and starts the container, once. If it fails before the start, another cell may try. If the start itself
-   * fails, the task has failed, because it may have done something.
+   * Creates and starts the container, at most once. After a failure before the start, another cell may try. A failed
+   * start fails the task, because it may have had side effects.
    */
   async launch(attempt: TaskAttempt): Promise<void> {
     const task = attempt.definition;
@@ -130,13 +133,13 @@ export class TaskActions {
     attempt.rejection = reason;
   }
 
-  /** The process has ended. Its exit status decides. If the result cannot be read, the task has failed too. */
+  /** Derives the outcome from the exit status. An unreadable result file also fails the task. */
   async finish(attempt: TaskAttempt, container: Container): Promise<void> {
     if (hasLostClient(attempt)) return await this.fail(attempt, leftReason);
     const { result, unread } = await this.#readResult(attempt, container);
     const failed = container.exitCode !== 0 || container.oomKilled;
     if (!failed && unread !== undefined) {
-      // Programs compare the reason with Diego's words, so only the cause says more.
+      // Clients match on Diego's exact wording, so the details go in the cause.
       const crashCause = { code: 'no-result', said: unread };
       attempt.outcome = { failed: true, failureReason: 'failed to fetch result', crashCause, exitCode: 0 };
       return;
@@ -166,7 +169,9 @@ export class TaskActions {
     sawTaskContainer(attempt, undefined);
   }
 
-  /** Creates the container and calls `start`. A failure before that rejects the task, unless nobody knows yet. */
+  /**
+   * Creates the container and calls `start`. An earlier failure rejects the task, unless its outcome is still unknown.
+   */
   async #prepare(
     attempt: TaskAttempt,
     task: Task,
@@ -204,7 +209,7 @@ export class TaskActions {
     }
   }
 
-  /** Once the engine was asked, only a later list of containers shows whether there is one. */
+  /** Once the create request is sent, only a later container list can show whether it succeeded. */
   async #create(attempt: TaskAttempt, task: Task, unwanted: AbortSignal): Promise<string> {
     unwanted.throwIfAborted();
     const { network, runtime, secrets, devices, mounts, mirrors } = this.#cell;
@@ -232,7 +237,7 @@ export class TaskActions {
   ): Promise<{ readonly result?: string; readonly unread?: string }> {
     if (task?.resultFile === undefined) return {};
     const { runtime, secrets, signal, engine, log } = this.#cell;
-    // The result may hold a secret. After a restart of the host, the cell must ask what to hide.
+    // The result may contain a secret, and after a reboot the secrets must be fetched again.
     await secrets.ensure(key, task, signal);
     const hide = secrets.hider(container.identity.instanceGuid);
     try {

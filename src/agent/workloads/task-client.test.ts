@@ -31,7 +31,7 @@ async function end(world: CellWorld): Promise<string | undefined> {
   return world.servers.taskOf('job').failureReason;
 }
 
-test('it starts for its client, has no second one, and stops when the client disconnects', async () => {
+test('starts when its client attaches, rejects a second client and stops on disconnect', async () => {
   const world = await waiting();
   await world.clock.advance(10_000);
   expect(world.runtime.containers.size).toBe(0);
@@ -45,20 +45,20 @@ test('it starts for its client, has no second one, and stops when the client dis
   expect(await end(world)).toBe('its client disconnected');
 });
 
-test('without a client it never runs', async () => {
+test('never runs without a client', async () => {
   const world = await waiting();
   expect(await end(world)).toMatch(/no client attached/);
   expect(world.runtime.containers.size).toBe(0);
 });
 
-test('it stops when the agent restarts, because its client is gone', async () => {
+test('stops when an agent restart disconnects its client', async () => {
   const world = await waiting();
   await attach(world);
   await world.restartAgent();
   expect(await end(world)).toBe('its client disconnected');
 });
 
-test('a failed start is not tried again', async () => {
+test('does not retry a failed start', async () => {
   const world = await waiting('missing');
   expect(await end(world)).toMatch(/missing/);
   expect(world.servers.taskOf('job').rejectionCount).toBe(0);

@@ -19,11 +19,14 @@ export class TaskClient {
   /** @param onLeft is called when the client disconnects before the process has exited */
   constructor(onLeft: () => void) {
     this.#onLeft = onLeft;
-    // Without a client nobody awaits it.
+    // Avoid an unhandled rejection if no client attaches.
     this.#process.promise.catch(() => undefined);
   }
 
-  /** Resolves when the process has started. Throws why it did not. @param signal aborts when the client disconnects */
+  /**
+   * Resolves once the process has started, or rejects with the start error.
+   * @param signal aborts when the client disconnects
+   */
   join(signal: AbortSignal): Promise<ProcessStream> {
     if (this.#isTaken) throw new SkepError('ResourceConflict', 'a client is already attached to this task');
     this.#isTaken = true;
@@ -51,13 +54,13 @@ export class TaskClient {
       return code;
     });
     exitCode.catch(() => undefined);
-    // A reader that leaves must not close the input: the program would take the half that it got for the whole.
+    // A reader that stops early must not close stdin, or the program would treat partial input as complete.
     const frames = process.output[Symbol.asyncIterator]();
     const output = { [Symbol.asyncIterator]: () => ({ next: () => frames.next() }) };
     this.#process.resolve({ ...process, output, exitCode });
   }
 
-  /** Tells a client that still waits for the start. */
+  /** Rejects a client that is still waiting for the start. */
   refuse(reason = 'the task ended before its command started'): void {
     this.#process.reject(new SkepError('NotRunning', reason));
   }

@@ -1,4 +1,4 @@
-/** What a cell does with tasks: at most once, whatever happens in between. */
+/** Tests that a cell runs each task at most once, whatever fails along the way. */
 import { expect, test } from 'vitest';
 import { type CellWorld, cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import { taskFailureText } from '../../api/workloads/crash-text.ts';
@@ -13,7 +13,7 @@ const completed = (world: CellWorld, guid = 'job'): Promise<void> =>
 const starts = (world: CellWorld): number =>
   world.runtime.calls.filter((call) => call.startsWith('start ')).length;
 
-test('[diego 1] a task runs to its end and its result file comes back', async () => {
+test('[diego 1] runs a task to completion and returns its result file', async () => {
   const world = await cellWorld({ images: { job } });
   world.servers.task({ guid: 'job', image: 'job', resultFile: '/out' });
   await completed(world);
@@ -61,7 +61,7 @@ test.each([
   await world.stopAgent();
 });
 
-test('a result that gVisor hides fails the task with the reason and the way out', async () => {
+test('fails the task and suggests a fix when gVisor hides its result file', async () => {
   const world = await cellWorld({ images: { job } });
   world.servers.task({ guid: 'job', image: 'job', resultFile: '/hidden', placement: { runtime: 'runsc' } });
   await completed(world);
@@ -84,7 +84,7 @@ test('[diego 17] a failed task keeps its own reason and its result', async () =>
   await world.stopAgent();
 });
 
-test('[diego 192] running out of memory is the reason', async () => {
+test('[diego 192] reports an out-of-memory kill as the failure reason', async () => {
   const world = await cellWorld({ images: { job: { exits: { afterMs: 10, code: 137, oom: true } } } });
   world.servers.task({ guid: 'job', image: 'job' });
   await completed(world);
@@ -111,7 +111,7 @@ test('no container exists before the start is committed', async () => {
   await world.stopAgent();
 });
 
-test('a refused start creates nothing', async () => {
+test('starts no container if the servers reject the attempt', async () => {
   const world = await cellWorld({ images: { job } });
   world.servers.mode('silent');
   world.servers.task({ guid: 'job', image: 'job' });
@@ -140,7 +140,7 @@ test('[diego 52] a failure before the action starts is a rejection, and a later 
   await world.stopAgent();
 });
 
-test('[diego 53] a start that failed is not tried again', async () => {
+test('[diego 53] does not retry a failed start', async () => {
   const startError = new SkepError('InvalidRequest', 'exec: "nosuch": executable file not found');
   const world = await cellWorld({ images: { job: { startError } } });
   world.servers.task({ guid: 'job', image: 'job' });
@@ -154,7 +154,7 @@ test('[diego 53] a start that failed is not tried again', async () => {
   await world.stopAgent();
 });
 
-test('a start that the engine calls unavailable fails with the words of the engine', async () => {
+test("fails with the engine's message when a start returns Unavailable", async () => {
   const world = await cellWorld({
     images: { job: { startError: new SkepError('Unavailable', 'no sandbox') } },
   });
@@ -185,7 +185,7 @@ test('a task that is cancelled while its image is pulled never runs', async () =
   await world.stopAgent();
 });
 
-test('an ended container is kept for a while for its log, then removed', async () => {
+test('keeps an exited container for its log, and removes it later', async () => {
   const world = await cellWorld({ images: { job } });
   world.servers.task({ guid: 'job', image: 'job' });
   await completed(world);
@@ -197,7 +197,7 @@ test('an ended container is kept for a while for its log, then removed', async (
   await world.stopAgent();
 });
 
-test('the log of a failed task stays as long as the servers keep its record, also for the next agent', async () => {
+test("keeps a failed task's log as long as its record exists, even across agent restarts", async () => {
   const world = await cellWorld({ images: { job: { exits: { afterMs: 10, code: 3 } } } });
   const { servers, runtime, clock } = world;
   servers.keepsFailures = true;
@@ -215,7 +215,7 @@ test('the log of a failed task stays as long as the servers keep its record, als
   await world.stopAgent();
 });
 
-test('a full disk is worse than a missing log', async () => {
+test("removes a failed task's container when the disk is full", async () => {
   const troubles: HostProblem[] = [];
   const lacks: HostProblemSource = { troubles, onChange: () => undefined, containersAreIn: () => undefined };
   const world = await cellWorld({ images: { job: { exits: { afterMs: 10, code: 3 } } }, lacks });
@@ -230,7 +230,7 @@ test('a full disk is worse than a missing log', async () => {
   await world.stopAgent();
 });
 
-test('the same guid again is another task', async () => {
+test('treats a reused GUID as a new task', async () => {
   const world = await cellWorld({ images: { job } });
   world.servers.task({ guid: 'job', image: 'job' });
   await completed(world);
@@ -253,7 +253,7 @@ test('a running task is adopted by the next agent, and completed', async () => {
   await world.stopAgent();
 });
 
-test('a task that ended while the agent was away is completed by the next one', async () => {
+test('completes a task that exited while the agent was down', async () => {
   const world = await cellWorld({ images: { job: { ...job, exits: { afterMs: 60_000, code: 4 } } } });
   world.servers.task({ guid: 'job', image: 'job' });
   await world.until(() => world.runtime.running().length === 1);
@@ -265,7 +265,7 @@ test('a task that ended while the agent was away is completed by the next one', 
   await world.stopAgent();
 });
 
-test('a result waits for servers that are away, however long', async () => {
+test('holds a result through a long quorum outage', async () => {
   const world = await cellWorld({ images: { job: { ...job, exits: { afterMs: 60_000, code: 0 } } } });
   world.servers.task({ guid: 'job', image: 'job', resultFile: '/out' });
   await world.until(() => world.runtime.running().length === 1);
@@ -303,7 +303,7 @@ test('a container that was created and not started by the last agent is never st
   await world.stopAgent();
 });
 
-test('an engine that goes away in the middle of a start: the task is failed, not started again', async () => {
+test('fails the task without retrying if the engine goes down mid-launch', async () => {
   const world = await cellWorld({ images: { job: { ...job, createMs: 2_000 } } });
   world.servers.task({ guid: 'job', image: 'job' });
   await world.clock.advance(1_000);
@@ -317,7 +317,7 @@ test('an engine that goes away in the middle of a start: the task is failed, not
   expect(starts(world)).toBe(0);
 });
 
-test('an engine that goes away before there is a container: another attempt may follow', async () => {
+test('allows another attempt if the engine goes down before the container is created', async () => {
   const world = await cellWorld({ images: { job: { ...job, pullMs: 2_000 } } });
   world.servers.task({ guid: 'job', image: 'job' });
   await world.clock.advance(1_000);
@@ -332,7 +332,7 @@ test('an engine that goes away before there is a container: another attempt may 
   await world.stopAgent();
 });
 
-test('a hundred tasks at once each run once', async () => {
+test('runs each of 100 concurrent tasks exactly once', async () => {
   const world = await cellWorld({ images: { job } });
   for (let i = 0; i < 100; i++) world.servers.task({ guid: `job-${i}`, image: 'job' });
   await world.until(() => [...world.servers.tasks.values()].every(({ state }) => state === 'COMPLETED'));
@@ -341,7 +341,7 @@ test('a hundred tasks at once each run once', async () => {
   await world.stopAgent();
 });
 
-test('a task that comes back after its attempt was refused gets another attempt', async () => {
+test('makes a new attempt when a task is reassigned after a rejected one', async () => {
   const world = await cellWorld({ images: { job } });
   world.servers.mode('no-quorum');
   const task = world.servers.task({ guid: 'job', image: 'job' });
@@ -359,7 +359,7 @@ test('a task that comes back after its attempt was refused gets another attempt'
   await world.stopAgent();
 });
 
-test('an attempt that was granted after all, by a copy of its request, runs once', async () => {
+test('runs a rejected attempt once if a duplicate of its request was granted', async () => {
   const world = await cellWorld({ images: { job } });
   world.servers.mode('no-quorum');
   const task = world.servers.task({ guid: 'job', image: 'job' });

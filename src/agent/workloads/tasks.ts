@@ -1,6 +1,6 @@
 /**
- * All attempts at tasks on this cell, built like instances.ts. This process begins an attempt when it gets a PENDING
- * task. An attempt of an earlier process is only watched until it ends. So a task never runs twice.
+ * All task attempts on this cell, structured like instances.ts. This process starts an attempt when it receives a
+ * PENDING task. Attempts from a previous process are only watched until they end, so a task never runs twice.
  */
 
 import { unreachable } from '../../base/core/errors.ts';
@@ -63,7 +63,7 @@ export class Tasks {
     this.#keepLogs();
   }
 
-  /** Until the servers have said which logs they want, all stay. A full disk is worse than a missing log. */
+  /** Keeps all logs until the servers report which they need, unless the disk is full. */
   #keepLogs(): void {
     const { revision, tasks } = this.#assigned;
     const kept = new Set<string | undefined>();
@@ -82,8 +82,8 @@ export class Tasks {
   }
 
   /**
-   * Takes in the list of all containers.
-   * @param mark the result of `beginList`, from before the list was made
+   * Reconciles state with the full container list.
+   * @param mark the result of `beginList`, taken before the list was requested
    */
   observe(containers: readonly Container[], mark: ListMark): void {
     const listed = new Map(containers.map((container) => [container.identity.instanceGuid, container]));
@@ -93,11 +93,11 @@ export class Tasks {
       sawTaskContainer(found, container);
     }
     for (const attempt of this.#units.all) this.#compare(attempt, listed.get(attempt.key), mark);
-    // The task may have come back to this cell before its last attempt was refused. Then it needs a new attempt.
+    // A task reassigned to this cell before its last attempt was rejected needs a new attempt.
     this.assign(this.#assigned);
   }
 
-  /** Something happened to the container, so it is looked at now. */
+  /** Schedules an immediate inspection of the attempt's container. */
   touch(name: string): void {
     this.#units.touch(name);
   }
@@ -107,12 +107,12 @@ export class Tasks {
     this.#units.retryReports();
   }
 
-  /** Attempts with a container that no assignment names. */
+  /** Returns attempts that have a container but no assignment. */
   unclaimed(): TaskAttempt[] {
     return this.#units.unclaimed();
   }
 
-  /** A majority of the servers said that these do not belong to this cell. */
+  /** Called when a quorum has confirmed that these attempts do not belong to this cell. */
   disown(attempts: readonly TaskAttempt[]): void {
     this.#units.disown(attempts);
   }
@@ -136,7 +136,6 @@ export class Tasks {
     );
   }
 
-  /** Containers that run now. */
   running(): Container[] {
     return this.#units.running();
   }
@@ -176,7 +175,7 @@ export class Tasks {
     attempt.assigned = task;
     if (task === undefined) attempt.launch?.abort();
     else attempt.definition = task;
-    // A refusal can arrive before the answer that grants a copy of the same request.
+    // A rejection can arrive before the response that grants a duplicate of the same request.
     if (task?.state === 'RUNNING' && attempt.own) Object.assign(attempt, { granted: true, refused: false });
     this.#units.changed(attempt);
   }

@@ -1,7 +1,7 @@
 /**
- * A unit is an instance or an attempt at a task. Each unit has a worker, which takes steps until none is left, and a
- * reporter, which tells the servers. They work separately, so silent servers delay no step. Failed work is tried again
- * after a growing time.
+ * A unit is an instance or a task attempt. Each has a worker that takes steps until none remain, and a reporter that
+ * notifies the servers. They run independently, so unresponsive servers do not delay steps. Failures are retried with
+ * backoff.
  */
 
 import type { CellRequestName, CellRequestParams } from '../../api/cells/cell-protocol.ts';
@@ -20,16 +20,16 @@ const maxStepsInRow = 16;
 const retry = { firstMs: 200, maxMs: 10_000 } as const;
 const reportRetry = { firstMs: 100, maxMs: 5_000 } as const;
 
-/** What the workers remember about each unit. */
+/** Worker state for one unit. */
 export interface Unit {
   /** The instance guid, or the attempt. */
   readonly key: string;
   /** The name for logs: `web/2`, or the name of a task. */
   readonly label: string;
   busy: boolean;
-  /** Something may have happened to its container since it was read. */
+  /** True if the container may have changed since it was last inspected. */
   isDoubted: boolean;
-  /** Rises each time its worker has run. A list that was asked for before that is too old. */
+  /** Sequence number of the worker's last run. Container lists requested before it are stale. */
   changedAt: number;
   failures: number;
   reportFailures: number;
@@ -47,15 +47,15 @@ export type Report<N extends CellRequestName> = {
 export interface UnitRules<U extends Unit, N extends CellRequestName> {
   /** Whether the unit still exists. */
   has(unit: U): boolean;
-  /** Whether a step is due by what is known. */
+  /** Whether a step is due, based on cached state. */
   hasStep(unit: U): boolean;
   /** Reads its container again. */
   reread(unit: U): Promise<void>;
-  /** Takes the next step. False: there is none now. */
+  /** Takes the next step, or returns false if none is due. */
   takeStep(unit: U): Promise<boolean>;
   dueReport(unit: U): Report<N> | undefined;
   answered(unit: U, report: Report<N>): void;
-  /** Handles a final refusal. False: the report must be sent again. */
+  /** Handles a final rejection. Returns false if the report must be resent. */
   refused(unit: U, report: Report<N>, error: SkepError): boolean;
 }
 
@@ -94,20 +94,20 @@ export class UnitWorkers<U extends Unit, N extends CellRequestName> {
     return ++this.#sequence;
   }
 
-  /** Looks at the unit and its container soon. */
+  /** Queues the unit's worker, and marks its container for inspection. */
   push(unit: U): void {
     unit.isDoubted = true;
     this.consider(unit);
   }
 
-  /** The same, but the container is read again only before a step. Each question costs the engine time. */
+  /** Like `push`, but inspects the container only if a step is due, to reduce load on the engine. */
   consider(unit: U): void {
     if (this.#cell.signal.aborted) return;
     this.#units.set(unit.key, unit);
     this.#workers.push(unit.key, () => this.#work(unit));
   }
 
-  /** The same after a wait. It replaces an earlier wait. */
+  /** Calls `push` after a delay, replacing any earlier timer. */
   pushAfter(unit: U, waitMs: number): void {
     unit.workTimer?.cancel();
     unit.workTimer = this.#cell.clock.after(waitMs, () => this.push(unit));

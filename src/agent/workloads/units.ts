@@ -1,7 +1,4 @@
-/**
- * What instances and attempts at tasks have in common: they are kept by key, have workers, and are compared with the
- * list of containers.
- */
+/** Logic shared by instances and task attempts: lookup by key, workers, and reconciliation with the container list. */
 
 import type { CellRequestName } from '../../api/cells/cell-protocol.ts';
 import type { CellContext } from '../cell-context.ts';
@@ -18,7 +15,7 @@ export interface ListMark {
 interface HeldUnit extends Unit {
   readonly assigned: object | undefined;
   container: Container | undefined;
-  /** A majority of the servers said that it does not belong to this cell. */
+  /** True once a quorum has confirmed that the unit does not belong to this cell. */
   foreign: boolean;
 }
 
@@ -36,13 +33,13 @@ interface KindRules<U extends HeldUnit, N extends CellRequestName, A extends { r
   isReady(): boolean;
   nextStep(unit: U): PassiveStep | A;
   act(unit: U, step: A): Promise<void>;
-  /** Notes the container that was just read. Undefined: there is none. */
+  /** Records the container just inspected, or undefined if there is none. */
   saw(unit: U, container: Container | undefined): void;
   /** Reads its other containers again. */
   rereadOthers?(unit: U): Promise<void>;
   /** Stops everything that could still act for the unit. */
   retire(unit: U): void;
-  /** The unit no longer exists. */
+  /** Called after the unit has been removed. */
   forgotten(unit: U): void;
 }
 
@@ -83,7 +80,7 @@ export class Units<U extends HeldUnit, N extends CellRequestName, A extends { re
     return unit;
   }
 
-  /** Looks at the unit soon, and sends its next report. */
+  /** Queues the unit's worker and sends its next report. */
   changed(unit: U): void {
     this.workers.consider(unit);
     this.workers.report(unit);
@@ -93,14 +90,14 @@ export class Units<U extends HeldUnit, N extends CellRequestName, A extends { re
     return { sequence: this.workers.mark(), known: new Set(this.#byKey.keys()) };
   }
 
-  /** The list of containers was compared. If the container is gone or a step is due, the worker runs. */
+  /** Call after reconciling with the container list. Runs the worker if the container is gone or a step is due. */
   compared(unit: U, isListed: boolean): void {
     const isGone = !isListed && unit.container !== undefined;
     if (isGone || this.#rules.nextStep(unit).kind !== 'none') this.workers.push(unit);
     this.workers.report(unit);
   }
 
-  /** Something happened to the container, so it is looked at now. */
+  /** Schedules an immediate inspection of the unit's container. */
   touch(key: string): void {
     const unit = this.#byKey.get(key);
     if (unit !== undefined) this.workers.push(unit);
@@ -111,7 +108,7 @@ export class Units<U extends HeldUnit, N extends CellRequestName, A extends { re
     for (const unit of this.#byKey.values()) this.workers.report(unit);
   }
 
-  /** Units with a container that no assignment names, until the container has ended. */
+  /** Returns units that have a container but no assignment, until that container exits. */
   unclaimed(): U[] {
     return this.all.filter(
       (unit) =>
@@ -120,7 +117,7 @@ export class Units<U extends HeldUnit, N extends CellRequestName, A extends { re
     );
   }
 
-  /** A majority of the servers said that these do not belong to this cell. */
+  /** Called when a quorum has confirmed that these units do not belong to this cell. */
   disown(units: readonly U[]): void {
     for (const unit of units) {
       if (unit.assigned !== undefined) continue;
@@ -129,7 +126,6 @@ export class Units<U extends HeldUnit, N extends CellRequestName, A extends { re
     }
   }
 
-  /** Containers that run now. */
   running(): Container[] {
     return this.all.flatMap(({ container }) => (container?.state === 'running' ? [container] : []));
   }
@@ -151,7 +147,7 @@ export class Units<U extends HeldUnit, N extends CellRequestName, A extends { re
     this.#rules.saw(unit, await runtime.inspect(unit.container.id, { signal }));
   }
 
-  /** Without an engine nothing is known, so it takes no step. */
+  /** Takes no step while the engine is down, because container state is unknown. */
   async #takeStep(unit: U): Promise<boolean> {
     const { signal, engine } = this.#cell;
     if (signal.aborted || !engine.status.ok || !this.#rules.isReady()) return false;

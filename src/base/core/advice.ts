@@ -1,12 +1,12 @@
-/** The ways out of a problem, as data. Its hint is written from them, so people and programs get the same advice. */
+/** Suggested fixes as structured data. Hints are generated from them, so people and programs get the same advice. */
 import { shellWord } from './text.ts';
 
 export interface Way {
-  /** `restore a backup`. */
+  /** A description, such as `restore a backup`. */
   readonly text: string;
-  /** The words after `skep`. They work as they are. Absent: no command of Skep does it, or a value must be chosen. */
+  /** Ready-to-run arguments to `skep`. Omitted if the fix has no command or requires choosing a value. */
   readonly command?: readonly string[] | undefined;
-  /** `the writes since that backup`. Other costs are listed in api/status/fix-costs.ts. */
+  /** What the fix discards, such as `the writes since that backup`. Other costs are in api/status/fix-costs.ts. */
   readonly loses?: string | undefined;
   /** It changes nothing: the command only shows more, or the advice is to wait. */
   readonly onlyReads?: boolean | undefined;
@@ -32,16 +32,16 @@ export const commandText = (command: readonly string[]): string =>
 export const wayText = ({ text, command }: Way): string =>
   command === undefined ? text : `${text}: ${commandText(command)}`;
 
-/** @param ways the safest first */
+/** @param ways the fixes, safest first */
 export const advice = (...ways: readonly Way[]): Advice => ({ hint: ways.map(wayText).join('; or '), ways });
 
-/** For a single way whose command speaks for itself. */
+/** Advice with a single self-explanatory command. */
 export const justRun = (text: string, ...command: string[]): Advice => ({
   hint: commandText(command),
   ways: [{ text, command }],
 });
 
-/** The same for a command that only shows more. */
+/** Like `justRun`, for a read-only command. */
 export const lookAt = (...command: string[]): Advice => ({
   hint: commandText(command),
   ways: [{ text: command[0] === 'why' ? 'see why' : 'show details', command, onlyReads: true }],

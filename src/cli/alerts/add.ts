@@ -1,4 +1,4 @@
-/** `skep alert add`: stores a channel, and sends it a test. */
+/** `skep alert add`: saves a channel and sends a test message. */
 
 import { filterText } from '../../api/alerts/alert-text.ts';
 import { type ChannelKind, channelKinds, parseChannelUrl } from '../../api/alerts/channel-url.ts';
@@ -54,7 +54,7 @@ export function addCommand(host: Host): Command {
     .summary('add an alert channel and send a test message')
     .description('Adds an alert channel and sends a test message.')
     .argument('[url]', 'URL to send alerts to (default: read from standard input)')
-    // Commander's own refusal would not say how to add a heartbeat beside a channel.
+    // Commander's own error would not explain how to add a heartbeat as well as a channel.
     .allowExcessArguments()
     .option('--name <name>', 'channel name (default: its type)')
     .addOption(choiceOption('--type <type>', 'channel type, if it cannot be detected from the URL', types))
@@ -105,7 +105,7 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
   try {
     if (flags.test) test = await sendTest(cli, channel.name);
   } finally {
-    // Also after Ctrl-C, because no later answer has the key.
+    // Print even after Ctrl-C, because the signing key is returned only once.
     if (isData(cli))
       await printData(cli, { name: channel.name, kind, shown: channel.shown, signingKey, test });
   }

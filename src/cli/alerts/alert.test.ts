@@ -1,4 +1,4 @@
-/** `skep alert` against a server that really sends, and the doctor's line. */
+/** Tests `skep alert` against a server that sends real messages, and the alert check in `skep doctor`. */
 import { createHmac, X509Certificate } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,7 +23,7 @@ async function typed(line: string, input: string, options?: CliOptions) {
   return { code: await run.code, out: run.out.text, err: run.err.text };
 }
 
-test('a URL is enough: add prints the key that signs the test, and nothing shows the token', async () => {
+test('add needs only a URL, prints the signing key, and never shows the token', async () => {
   const { host, calls } = await httpReceiver();
   const { code, out, err } = await skep(`alert add http://${host}/s3cret`);
   expect([code, err]).toEqual([0, expect.stringContaining('webhook accepted the test message from')]);
@@ -38,7 +38,7 @@ test('a URL is enough: add prints the key that signs the test, and nothing shows
   expect(err + list.out + JSON.stringify(await listed())).not.toMatch(/s3cret|whsec_/);
 });
 
-test('the URL comes from standard input, a file, or a terminal that does not show it', async () => {
+test('reads the URL from standard input, a file, or a hidden prompt', async () => {
   const { host, calls } = await httpReceiver();
   await typed('alert add --type ntfy --app shop --app blog --severity error', `http://${host}/a\r\n`);
   await skep('alert add --heartbeat --from-file url', { files: { url: `http://${host}/b\n` } });
@@ -52,7 +52,7 @@ test('the URL comes from standard input, a file, or a terminal that does not sho
   expect((await skep('alert ls -o name')).out).toBe('chat\nheartbeat\nntfy\n');
 });
 
-test('mail with a login, a private CA and two recipients', async () => {
+test('sends email with credentials, a private CA and two recipients', async () => {
   const { ca, ...shown } = await privateTls();
   const { host, mails } = await smtpReceiver(shown);
   const line = `alert add smtp://me:s3cret@${host} --to a@example.com,b@example.com --ca ca.pem -o json`;
@@ -66,7 +66,7 @@ test('mail with a login, a private CA and two recipients', async () => {
   expect(mails).toMatchObject([{ recipients: ['a@example.com', 'b@example.com'], wasEncrypted: true }]);
 });
 
-test('a channel that fails its test stays, and says why everywhere', async () => {
+test('keeps a channel that fails its test, and reports the reason', async () => {
   const { host } = await httpReceiver((response, { url }) =>
     url === '/good' ? response.end() : response.writeHead(404).end('no_service'),
   );
@@ -89,7 +89,7 @@ test('a channel that fails its test stays, and says why everywhere', async () =>
   expect((await skep(`alert add http://${host}/good --name webhook --replace`)).code).toBe(0);
 });
 
-test('a silent channel does not hold up the test of another', async () => {
+test('an unresponsive channel does not delay testing another', async () => {
   const { promise: released, resolve: release } = Promise.withResolvers<void>();
   const { host } = await httpReceiver(async (response, { url }) => {
     if (url === '/a') await released;
@@ -115,14 +115,14 @@ test.each([
   ['alert rm nothing', 3, 'channel "nothing" not found'],
   ['alert mute --for 31d', 2, 'from 1s to 30d'],
   ['alert unmute', 3, 'nothing is muted'],
-])('%s is refused', async (line, code, words) => {
+])('rejects %s', async (line, code, words) => {
   const result = await typed(line, '');
   expect([result.code, result.err]).toEqual([code, expect.stringContaining(words)]);
   expect(result.err).not.toContain('s3cret');
   expect((await listed()).channels).toEqual([]);
 });
 
-test('ls shows what fires and what is muted, until it is unmuted', async () => {
+test('ls shows firing alerts and mutes, and unmute removes a mute', async () => {
   const facts = {
     code: 'lrp.down',
     subject: 'web',
@@ -167,7 +167,7 @@ test('ls shows what fires and what is muted, until it is unmuted', async () => {
   });
 });
 
-test('rm asks first, and the doctor advises a channel without changing its exit status', async () => {
+test('rm asks for confirmation, and doctor suggests a channel without changing its exit status', async () => {
   const doctor = () => skep('doctor --config /nowhere/agent.yaml');
   const { host } = await httpReceiver();
   await skep(`alert add http://${host}/a --heartbeat`);
@@ -181,7 +181,7 @@ test('rm asks first, and the doctor advises a channel without changing its exit 
   expect((await skep('alert rm webhook --yes')).err).toContain('Warning: no alert channel');
 });
 
-test('Telegram and Gotify are known by their URLs, and get their own forms', async () => {
+test('detects Telegram and Gotify from the URL and uses their message formats', async () => {
   const { host, calls } = await httpReceiver();
   await skep(`alert add http://${host}/bot12:s3cret/sendMessage?chat_id=-100&message_thread_id=7`);
   await skep(`alert add http://${host}/push/message?token=As3cret\r`);
@@ -202,12 +202,12 @@ test.each([
     { error: 'Bad', errorDescription: 'wrong token As3cret' },
     'wrong token (hidden)',
   ],
-])('the refusal at %s is shown with its reason', async (path, body, reason) => {
+])('shows the reason in an error response from %s', async (path, body, reason) => {
   const { host } = await httpReceiver((response) => response.writeHead(400).end(JSON.stringify(body)));
   expect((await skep(`alert add http://${host}${path}`)).err).toContain(`status 400: ${reason}`);
 });
 
-test('a private CA may be in DER', async () => {
+test('accepts a private CA in DER format', async () => {
   const { ca, ...shown } = await privateTls();
   const { host, mails } = await smtpReceiver(shown);
   const directory = mkdtempSync(`${tmpdir()}/skep-ca-`);

@@ -1,4 +1,4 @@
-/** `skep alert`: who hears of problems, and what is muted. */
+/** `skep alert`: manages alert channels and mute rules. */
 
 import { noChannelText, reachesNobody } from '../../api/alerts/alert-text.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';

@@ -1,4 +1,4 @@
-/** The line of `skep doctor` about alerts. A channel that fails is a problem, which has a line of its own. */
+/** The alert check in `skep doctor`. A failing channel is reported separately, as a problem. */
 import { noChannelText, reachesNobody } from '../../api/alerts/alert-text.ts';
 import { type Check, check } from '../../api/status/doctor-shapes.ts';
 import type { Cli } from '../cli.ts';
@@ -12,7 +12,7 @@ export async function alertChecks({ client, signal }: Cli): Promise<Check[]> {
     return reachesNobody(channels) ? [check('alerts', 'warn', noChannelText, 'skep alert add URL')] : [];
   } catch {
     signal.throwIfAborted();
-    // An older server has no alerts. Other checks say why a server does not answer.
+    // Older servers do not support alerts, and other checks report an unreachable server.
     return [];
   }
 }

@@ -1,4 +1,4 @@
-/** `skep alert ls`: the channels, what fires, and what is muted. */
+/** `skep alert ls`: lists channels, firing alerts and mute rules. */
 
 import type { AlertView, ChannelView } from '../../api/alerts/alert-routes.ts';
 import {
@@ -40,7 +40,7 @@ const channelColumns = (now: number): Column<ChannelView>[] => [
   { title: 'SENT', align: 'right', cell: (row) => sentText(row, now) },
 ];
 
-/** Of a heartbeat, only the time of its first call is stored. */
+/** For a heartbeat, only the time of the first call is stored. */
 const sentText = ({ kind, sentAt }: ChannelView, now: number): string =>
   kind === 'heartbeat' || sentAt === undefined ? '' : formatAge(sentAt, now);
 
@@ -82,7 +82,7 @@ async function list(cli: Cli): Promise<undefined> {
   await table(channelColumns(now), channels);
   await table(alertColumns(now), firing);
   await table(muteColumns(now), mutes);
-  // A terminal would cut the reason off in a column.
+  // In a column, the reason would be truncated to fit the terminal.
   for (const channel of channels.filter(({ health }) => health === 'failing')) {
     cli.warn(`${channel.name} is ${healthText(channel, now)}`);
   }

@@ -1,4 +1,4 @@
-/** `skep alert test`: has a server send a test message, and says what happened. */
+/** `skep alert test`: sends a test message from a server and reports the result. */
 
 import { noChannelText } from '../../api/alerts/alert-text.ts';
 import type { RouteOutput } from '../../api/endpoints.ts';
@@ -31,7 +31,7 @@ async function testAll(cli: Cli, given: readonly string[]): Promise<number> {
     const hint = `available channels: ${known.join(', ')}`;
     throw new SkepError('ResourceNotFound', `channel "${unknown}" not found`, { hint });
   }
-  // All at once, so that a silent channel holds up no other.
+  // Test in parallel, so that an unresponsive channel does not delay the others.
   const names = known.filter((name) => given.length === 0 || given.includes(name));
   const results = await Promise.all(names.map((name) => sendTest(cli, name)));
   if (isData(cli)) await printData(cli, results);

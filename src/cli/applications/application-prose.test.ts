@@ -3,7 +3,7 @@ import { stepLines } from './application-prose.ts';
 
 type Step = Parameters<typeof stepLines>[0][number];
 
-test('a service that gets a new file by a signal is not called unchanged', () => {
+test('a service that reloads a file is not shown as unchanged', () => {
   const step = (name: string, action: Step['action']) =>
     ({ kind: 'service', name, action, state: 'done', text: '' }) as Step;
   const lines = stepLines([step('db', 'keep'), step('web', 'keep'), step('api', 'update')], ['web', 'api']);

@@ -1,4 +1,4 @@
-/** The plan of an application and the progress of its apply, for people. */
+/** Formats an application's plan and deployment progress for display. */
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { planEntries, stepWord } from '../../api/applications/application-text.ts';
@@ -36,8 +36,8 @@ export const warningLines = ({ warnings, failover }: ApplicationPlan, paint: Pai
 ];
 
 /**
- * One line for each step, in their order.
- * @param reloading the services that keep their instances and get a new file. Only the plan knows them
+ * Returns one line per step, in order.
+ * @param reloading services that reload a file without replacing their instances. Only the plan has this information
  */
 export function stepLines(
   steps: readonly Step[],
@@ -50,7 +50,7 @@ export function stepLines(
       : stepWord(step);
   const columns = [
     { title: '', cell: ({ kind, name }: Step) => (kind === 'route' ? `route ${name}` : name) },
-    // As wide as the longest word, so that a line stays the same when another one changes.
+    // Padded to the longest status, so that a change in one line does not shift the others.
     { title: '', cell: (step: Step) => wordOf(step).padEnd('running again'.length) },
     { title: '', cell: ({ text }: Step) => text || ' ' },
   ];

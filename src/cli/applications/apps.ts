@@ -93,7 +93,7 @@ async function listAll(cli: Cli): Promise<undefined> {
     none,
   });
   if (cli.format !== 'table' && cli.format !== 'wide') return undefined;
-  // An older server does not know the question.
+  // Older servers do not have this endpoint.
   const follows = await cli.client.call('listFollows', {}, cli).catch(() => undefined);
   const waiting =
     follows?.rows.flatMap(({ name }) => (rows.some((row) => row.name === name) ? [] : name)) ?? [];
@@ -135,7 +135,7 @@ export async function listServices(cli: Cli, given: string): Promise<undefined> 
   }
   const { services, state, apply, revision, addresses } = view;
   const none = state === 'down' ? `${name} is down. To start it again: skep up` : `${name} has no services`;
-  // Scripts give these names to commands that want an LRP.
+  // Omit sidecars, because scripts pass these names to commands that expect an LRP.
   const rows = cli.format === 'name' ? services : services.flatMap(withSidecarRows);
   if (view.outage !== undefined && cli.format !== 'name') cli.note(view.outage);
   await printListing(cli, { columns: serviceColumns, rows, nameOf: ({ guid }) => guid, none });

@@ -1,4 +1,4 @@
-/** Gives volumes the backup settings of the file. The client does this, because the password is shown only once. */
+/** Applies the file's backup settings to volumes. The client does this because the password is shown only once. */
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -13,7 +13,7 @@ import { volumeIfAny } from '../volumes/new-data.ts';
 
 interface DueBackup {
   readonly volume: string;
-  /** Only what differs from the settings that the volume has. */
+  /** Only the settings that differ from the volume's current ones. */
   readonly settings: Partial<BackupExtension>;
   readonly warnings: readonly string[];
 }
@@ -25,7 +25,7 @@ const textOf = (value: unknown): string =>
       : value,
   );
 
-/** What the file leaves out stays as an operator has set it. */
+/** Settings that the file omits keep their current values. */
 export async function dueBackups(
   cli: Cli,
   domain: string,
@@ -66,10 +66,10 @@ export function withBackups(plan: ApplicationPlan, due: readonly DueBackup[]): A
   };
 }
 
-/** The home tries each new target, so the volume must be in use by now. Returns the exit status. */
+/** The volume's home cell tests each new target, so the volume must already be in use. Returns the exit status. */
 export async function setBackups(cli: Cli, domain: string, due: readonly DueBackup[]): Promise<number> {
   let code: number = exitCodes.done;
-  // Standard output may belong to the result of the apply.
+  // Keep standard output free for the deployment result.
   const aside: Cli = { ...cli, format: 'table', print: cli.warn };
   for (const { volume, settings } of due) {
     const text = volumeText({ domain, name: volume });

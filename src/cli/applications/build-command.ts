@@ -12,7 +12,7 @@ import { ask, type BuildOptions, failedBuild, runBuilder } from './build-docker.
 
 type Where = Pick<BuildOptions, 'folder' | 'platform'>;
 
-/** Always the same, because builders keep their cache by the name. */
+/** A stable name, because builders key their cache on it. */
 const outputOf = ({ image }: Build): string => `${splitImage(image).name}:skep-build`;
 
 function callOf(build: Build, { folder, platform = dockerPlatform(process.arch) }: Where) {
@@ -22,7 +22,7 @@ function callOf(build: Build, { folder, platform = dockerPlatform(process.arch) 
   return { words, platform, directory: resolve(folder, build.sources.context) };
 }
 
-/** What the user must know before the command runs. */
+/** The warning to show before the command runs. */
 export function commandWarning(build: Build, where: Where): string {
   const { words, directory } = callOf(build, where);
   const line = words.map(shellWord).join(' ');
@@ -34,11 +34,11 @@ export async function runBuildCommand(cli: Cli, build: Build, where: Where): Pro
   const { service, tags } = build;
   if ((await stat(directory).catch(() => undefined))?.isDirectory() !== true)
     throw new SkepError('InvalidRequest', `build context ${directory} for ${service} is not a directory`);
-  // No newline of the file may begin a line that looks like one of ours.
+  // Newlines in the command must not be able to forge lines of Skep's output.
   cli.warn(`Warning: ${commandWarning(build, where)}`);
   await confirm(cli, 'Run it?');
   const output = outputOf(build);
-  // Otherwise a builder that puts its image elsewhere would leave us with the one of an earlier run.
+  // Remove the previous image, or it would be reused if the builder sends its output elsewhere.
   await ask(cli, ['image', 'rm', '--force', '--no-prune', '--', output]);
   const env = { DOCKER_DEFAULT_PLATFORM: platform };
   const { code } = await runBuilder(cli, words, { folder: directory, env });

@@ -1,4 +1,7 @@
-/** The hash of a directory as `docker build` sees it. Times and owners do not count, because each checkout has its own. */
+/**
+ * Hashes a directory as `docker build` sees it. Timestamps and owners are ignored because they differ between
+ * checkouts.
+ */
 import { createHash, type Hash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { lstat, readdir, readFile, readlink } from 'node:fs/promises';
@@ -8,11 +11,11 @@ import { errnoOf } from '../../base/core/errno.ts';
 
 interface Rules {
   ignores(path: string): boolean;
-  /** A rule with `!` may bring back something below an ignored directory. */
+  /** A `!` rule may re-include a path inside an ignored directory. */
   readonly hasExceptions: boolean;
 }
 
-/** @param ignoreFiles the first of these that exists says what is left out */
+/** @param ignoreFiles candidate ignore files; the first that exists is used */
 export async function contextHash(
   directory: string,
   ignoreFiles: readonly string[],
@@ -21,7 +24,7 @@ export async function contextHash(
   const texts = await Promise.all(ignoreFiles.map((path) => readFile(path, 'utf8').catch(() => undefined)));
   const rules = rulesOf(texts.find((text) => text !== undefined) ?? '');
   const sum = createHash('sha256');
-  // Names of files need not be UTF-8, and latin1 keeps every byte.
+  // File names may not be valid UTF-8, and latin1 preserves every byte.
   const onDisk = (path: string) => Buffer.concat([Buffer.from(`${directory}/`), Buffer.from(path, 'latin1')]);
 
   async function visit(path: string): Promise<void> {
@@ -40,7 +43,8 @@ export async function contextHash(
       for (const name of (await readdir(onDisk(path), 'latin1')).sort())
         await visit(path === '' ? name : `${path}/${name}`);
     } catch (error) {
-      // Such as the data of a database beside the sources. If the build needs it, Docker says so.
+      // Tolerate unreadable paths, such as database files next to the sources. Docker reports them if the build needs
+      // them.
       const code = errnoOf(error) ?? '';
       if (!['EACCES', 'EPERM', 'ENOENT', 'ENOTDIR'].includes(code)) throw error;
       if (!isIgnored) sum.update(`${path}\0${code}\0`, 'latin1');
@@ -60,7 +64,7 @@ async function fileHash(path: Buffer, signal: AbortSignal): Promise<Hash> {
 /** Docker's patterns have only `*`, `**`, `?` and `[…]`. */
 const globbing = { dot: true, nonegate: true, literalBrackets: false, strictSlashes: true };
 
-/** As in Docker: a rule also fits all below what it names, and the last one that fits decides. */
+/** As in Docker, a rule also matches everything under its path, and the last matching rule wins. */
 function rulesOf(text: string): Rules {
   const lines = text.replace(/^\uFEFF/, '').split('\n');
   const rules = lines.flatMap((line) => {

@@ -1,4 +1,4 @@
-/** Runs `docker`, or another builder of this machine. */
+/** Runs `docker` or another local builder. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { z } from 'zod';
@@ -14,13 +14,13 @@ import type { LocalBase } from './build-inputs.ts';
 
 const buildMaxMs = 6 * 3_600_000;
 const askMaxMs = 60_000;
-/** From this release on, `docker build` uses BuildKit by itself, through the plugin buildx. */
+/** From this release on, `docker build` uses BuildKit by default, through the buildx plugin. */
 const buildxRelease = 23;
 
 export interface BuildOptions {
   readonly folder: string;
   readonly platform: string | undefined;
-  /** Ask the registries for newer base images. */
+  /** Pull newer base images. */
   readonly pull: boolean;
 }
 
@@ -28,13 +28,13 @@ export async function runBuild(cli: Cli, build: Build, options: BuildOptions): P
   const { service, image, args, input, env } = build;
   const { folder, platform, pull } = options;
   cli.note(`Building ${image} for ${service}`);
-  // Podman's `docker` has no such number.
+  // Podman's `docker` shim does not print a Docker version.
   const release = Number(/^Docker version (\d+)/.exec((await ask(cli, ['--version'])) ?? '')?.[1]);
   const asksForBuildKit = release < buildxRelease && !build.needsOldBuilder && !cli.io.env['DOCKER_BUILDKIT'];
   const variables = {
     ...env,
     ...(asksForBuildKit && { DOCKER_BUILDKIT: '1' }),
-    // An attestation holds the time, and would make each build a new image.
+    // Attestations contain a timestamp, so every build would produce a different image.
     BUILDX_NO_DEFAULT_ATTESTATIONS: '1',
     BUILDKIT_PROGRESS: 'plain',
   };
@@ -45,7 +45,7 @@ export async function runBuild(cli: Cli, build: Build, options: BuildOptions): P
     throw failedBuild(`docker build for ${service}`, code, await hintFor(cli, last, release, platform));
 }
 
-/** Shows its output, and returns the end of it with the exit status. */
+/** Streams the builder's output, and returns its tail along with the exit status. */
 export async function runBuilder(
   cli: Cli,
   words: readonly string[],
@@ -120,7 +120,7 @@ export async function canPullBases(cli: Cli, bases: readonly LocalBase[]): Promi
   return true;
 }
 
-/** Undefined: the command has failed, or is not installed. */
+/** Returns the output of a `docker` command, or undefined if it fails or Docker is not installed. */
 export async function ask(cli: Cli, args: readonly string[]): Promise<string | undefined> {
   let output = '';
   const onOutput = (text: string, isError: boolean): void => void (output += isError ? '' : text);
@@ -135,19 +135,19 @@ interface ProgramCall extends Partial<Pick<Build, 'input' | 'env'>> {
   onOutput(text: string, isError: boolean): void;
 }
 
-/** Returns the exit status. Null: a signal ended it. */
+/** Returns the exit status, or null if the process was killed by a signal. */
 async function run(
   { io, signal }: Cli,
   [program = '', ...args]: readonly string[],
   call: ProgramCall,
 ): Promise<number | null> {
   signal.throwIfAborted();
-  // Not the `timeout` of spawn: its timer stays when the program cannot start, and keeps skep running.
+  // Avoid spawn's `timeout`: if the program fails to start, the timer leaks and keeps skep running.
   const child = spawn(program, args, { cwd: call.folder || '.', env: { ...io.env, ...call.env } });
   await once(child, 'spawn').catch((error: unknown) => {
     throw notStarted(program, error);
   });
-  // It may end without reading.
+  // The child may exit without reading its input.
   child.stdin.on('error', () => undefined).end(call.input);
   for (const stream of [child.stdout, child.stderr])
     stream.setEncoding('utf8').on('data', (text: string) => call.onOutput(text, stream === child.stderr));
@@ -175,15 +175,15 @@ function notStarted(program: string, error: unknown): SkepError {
   });
 }
 
-/** It has no process group of its own, because then it could not ask for a password on the terminal. */
+/** The child is not in its own process group, because it then could not prompt for a password on the terminal. */
 function stop(child: ChildProcessWithoutNullStreams): void {
-  // The pid of a child that has ended may belong to another process by now.
+  // Once the child has exited, its PID may have been reused.
   const hasEnded = (child.exitCode ?? child.signalCode) !== null;
   for (const pid of hasEnded ? [] : familyOf(String(child.pid))) {
     try {
       process.kill(Number(pid), 'SIGTERM');
     } catch {
-      // It has ended, or belongs to another user.
+      // The process has exited, or belongs to another user.
     }
   }
   for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe.destroy();

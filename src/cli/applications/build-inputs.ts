@@ -1,4 +1,4 @@
-/** Sums up all that goes into a build, so that the same sources give the same name on every machine. */
+/** Hashes all build inputs, so that the same sources give the same image name on every machine. */
 import { hash, scryptSync } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
@@ -18,10 +18,10 @@ export interface LocalBase {
 
 export interface Inputs {
   readonly hash: string;
-  /** The other builds of the file that it starts from, in the order in which they must run. */
+  /** Other builds in the file that this one is based on, in build order. */
   readonly bases: readonly Build[];
   readonly localBases: readonly LocalBase[];
-  /** The hash does not cover all that it takes, or the file asks for a build each time. */
+  /** The hash does not cover all inputs, or the file requires a build every time. */
   readonly isAlwaysBuilt: boolean;
 }
 
@@ -34,8 +34,8 @@ export interface BuildEnvironment {
 }
 
 /**
- * @param above the builds that start from this one
- * @param known so that a base which many builds share is read once
+ * @param above the builds that are based on this one
+ * @param known a cache, so that a shared base is read only once
  */
 export async function inputsOf(
   shop: BuildEnvironment,
@@ -46,7 +46,7 @@ export async function inputsOf(
   const { folder, signal } = shop;
   const { context, dockerfile, contexts, args, settings } = build.sources;
   const path = dockerfile === undefined || isRemote(context) ? undefined : resolve(folder, dockerfile);
-  // If it is missing, Docker says so.
+  // Leave it to Docker to report a missing Dockerfile.
   const text = build.input ?? (path && (await readFile(path, 'utf8').catch(() => ''))) ?? '';
   const outside = externalInputs(text, args);
   const images = outside.images.filter((image) => !Object.hasOwn(contexts, image));
@@ -85,7 +85,7 @@ export async function inputsOf(
   return result;
 }
 
-/** Viewers see the name of the image. A slow hash keeps them from trying out passwords against it. */
+/** Viewers can see the image name. A slow hash hinders brute-forcing passwords from it. */
 function withArguments(sum: string, { sources: { args }, env, command }: Build): string {
   if (command !== undefined) return scryptSync(JSON.stringify(command), sum, 32).toString('hex');
   const text = JSON.stringify(Object.entries(args).sort(([a], [b]) => (a < b ? -1 : 1)));

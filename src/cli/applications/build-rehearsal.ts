@@ -1,4 +1,4 @@
-/** A rehearsal builds under tags of its own. This machine may be a cell, where real jobs run the tags of the file. */
+/** Rehearsals build under separate tags, because this machine may be a cell where real jobs use the file's tags. */
 import { hash } from 'node:crypto';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Build } from '../../compose/translate/builds.ts';
@@ -10,7 +10,7 @@ import { ask } from './build-docker.ts';
 export const rehearsalTag = ({ image }: Build): string =>
   `${splitImage(image).name}:skep-rehearsal-${hash('sha256', fullImageName(image)).slice(0, 8)}`;
 
-/** @param bases the other builds of the file that it starts from. It gets their images of the rehearsal */
+/** @param bases other builds in the file that this one is based on; their rehearsal images are used instead */
 export async function forRehearsal(cli: Cli, build: Build, bases: readonly Build[]): Promise<Build> {
   const [base] = bases;
   if (base !== undefined && (await ask(cli, ['buildx', 'version'])) === undefined)
@@ -38,7 +38,7 @@ export async function forRehearsal(cli: Cli, build: Build, bases: readonly Build
   return { ...build, image: tag, tags: [tag], args };
 }
 
-/** `skep up` does not build again what was rehearsed. So it moves the tags of the file to that image. */
+/** `skep up` does not rebuild a rehearsed image, so point the file's tags at it. */
 export async function tagIfRehearsed(cli: Cli, build: Build, id: string): Promise<void> {
   const rehearsed = await ask(cli, ['image', 'inspect', '--format={{.Id}}', '--', rehearsalTag(build)]);
   if (rehearsed?.trim() !== id) return;

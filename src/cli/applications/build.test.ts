@@ -1,4 +1,4 @@
-/** When `skep up` builds, what it tells Docker, and which name the image gets. A script stands in for `docker`. */
+/** Tests when `skep up` builds, what it passes to Docker, and how images are named. A script stands in for `docker`. */
 import { createHook } from 'node:async_hooks';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ import { placementSchema } from '../../model/placement.ts';
 import { operations } from '../../server/http/operations.ts';
 import { pushedImageKey } from '../../store/core/keys.ts';
 
-/** No leader applies anything here, so a test says when the application runs already. */
+/** There is no leader to deploy anything, so tests set this to simulate a running application. */
 const cluster = { runsIt: false };
 const { planApplication } = operations;
 const planUnlessItRuns: typeof planApplication = async (...input) => ({
@@ -41,7 +41,7 @@ const compose = (web = '', more = '') => ({
 
 const withBuilder = (command: string, web = '') => compose(web, `x-skep: {build: {command: ${command}}}`);
 
-/** Each build fails, and says how it was called. */
+/** Every build prints its arguments and fails. */
 const docker = `#!/bin/sh
 case $1 in
   --version) echo "Docker version $RELEASE.0.1, build a" ;;
@@ -99,20 +99,20 @@ test.each<[string, () => void]>([
   ['a builder', () => write(withBuilder('[a, "{image}"]'))],
   ['the target', () => write(compose('target: a'))],
   ['the platform', () => write(compose('', 'platform: linux/arm64'))],
-])('%s changes the name', async (_what, change) => {
+])('the image name changes with %s', async (_what, change) => {
   const before = await nameOfWeb();
   change();
   expect(await nameOfWeb()).not.toBe(before);
 });
 
-test('skep up SERVICE gives the name that the whole file gives', async () => {
+test('skep up SERVICE gives the same image name as deploying the whole file', async () => {
   const run = fixture.start(['up', '--plan', '-f', at('compose.yml'), 'shop', 'web'], { env: { PATH: top } });
   await run.code;
   expect(run.out.text + run.err.text).not.toContain('builds base');
   expect(run.out.text + run.err.text).toContain(await nameOfWeb());
 });
 
-test('a base counts if it was made on this machine, and not if it was pulled', async () => {
+test('a locally built base affects the image name, but a pulled one does not', async () => {
   const withBase = (Id: string, ...RepoDigests: string[]) =>
     nameOfWeb({ LOCAL: JSON.stringify({ Id, RepoDigests }) });
   expect(await withBase('a', 'debian@sha256:1')).toBe(await nameOfWeb());
@@ -123,7 +123,7 @@ const inContainerdStore = (Id: string, more = {}) => ({
   LOCAL: JSON.stringify({ Id, RepoDigests: [`debian@${Id}`], Descriptor: {}, ...more }),
 });
 
-test('with the containerd store, a base counts unless Docker knows that it was pulled', async () => {
+test('with the containerd store, a base affects the image name unless Docker knows it was pulled', async () => {
   expect(await nameOfWeb(inContainerdStore('a'))).not.toBe(await nameOfWeb(inContainerdStore('b')));
   expect(await nameOfWeb(inContainerdStore('a', { Identity: { Pull: [{}] } }))).toBe(await nameOfWeb());
 });
@@ -149,7 +149,7 @@ test('a plan has changes while no cell has a built image', async () => {
   ]);
 });
 
-test('an image that no cell has any more is built again, after its base', async () => {
+test('rebuilds an image that is no longer on any cell, starting with its base', async () => {
   const image = await nameOfWeb();
   const value = JSON.stringify({
     v: 1,
@@ -176,7 +176,7 @@ test.each([
   expect((await up('--yes', { RELEASE })).err).toContain(`called: ${called}`);
 });
 
-/** With a Docker that succeeds, except in the build of web. Returns its calls. */
+/** Runs a rehearsal with a fake Docker in which the build of web fails. Returns the Docker calls. */
 async function rehearsalCalls(more = ''): Promise<string> {
   const script = `#!/bin/sh\necho "$*" >>${top}/calls\ncase "$*" in *web | "image inspect"* ${more}) exit 1 ;; esac`;
   fs.writeFileSync(join(top, 'docker'), script);
@@ -185,7 +185,7 @@ async function rehearsalCalls(more = ''): Promise<string> {
   return fs.readFileSync(join(top, 'calls'), 'utf8') + err;
 }
 
-test('a rehearsal moves no tag of the file, and builds on its own base', async () => {
+test("a rehearsal leaves the file's tags unchanged and builds on its own base", async () => {
   write(compose('tags: [shopweb:live], additional_contexts: {lib: "service:base"}', 'image: shopweb'));
   const calls = await rehearsalCalls();
   const tags = calls.match(/(?<=--tag=)\S+/g) ?? [];
@@ -198,33 +198,33 @@ test('a rehearsal moves no tag of the file, and builds on its own base', async (
   );
 });
 
-test('a rehearsal that cannot keep its base apart says what it needs', async () => {
+test('a rehearsal that needs buildx to isolate its base explains how to install it', async () => {
   expect(await rehearsalCalls('| buildx*')).toContain('apt-get install docker-buildx');
 });
 
-test('the build command of a rehearsal moves no tag either', async () => {
+test("a rehearsal with a build command leaves the file's tags unchanged", async () => {
   write(withBuilder('[docker, pack, "{image}"]'));
   expect((await rehearsalCalls()).match(/^image tag.*/gm)).toEqual([
     expect.stringMatching(/ shop-web:skep-rehearsal-\w+$/),
   ]);
 });
 
-test('a build that needs the missing buildx says how to get it', async () => {
+test('explains how to install buildx if a build needs it', async () => {
   const { err } = await up('--yes', { RELEASE: '26', SAID: 'the --chmod option requires BuildKit' });
   expect(err).toContain('apt-get install docker-buildx');
 });
 
-test('the banner of the old builder does not make a failed step a fault of BuildKit', async () => {
+test("does not mistake the legacy builder's deprecation notice for a BuildKit error", async () => {
   const SAID = 'DEPRECATED: Install the buildx component to build images with BuildKit';
   expect((await up('--yes', { RELEASE: '28', SAID })).err).not.toContain('requires BuildKit. To install');
 });
 
-test('a missing Dockerfile is a reason to name other builders', async () => {
+test('suggests x-skep.build.command if the Dockerfile is missing', async () => {
   const SAID = 'failed to read dockerfile: open Dockerfile: no such file or directory';
   expect((await up('--yes', { SAID })).err).toContain('x-skep.build.command');
 });
 
-test('a command of the file is in the plan, and runs only when somebody agrees', async () => {
+test('shows a build command in the plan, and runs it only after confirmation', async () => {
   write(withBuilder(`[/bin/sh, -c, 'echo "$$0 $$1" >../ran; exit 3', '{image}', '{platform}', "\\e[2J\\n"]`));
   const warning =
     /run a command from the Compose file on this machine with your permissions\. It runs in .*\/web: \/bin\/sh -c .* shop-web:skep-build/;
@@ -244,30 +244,27 @@ test('a command of the file is in the plan, and runs only when somebody agrees',
 test.each([
   ['[pack, "{image}"]', 'requires pack on this machine'],
   ['[/bin/true, "{image}"]', 'must load {image} into the local Docker engine'],
-])('the builder %s makes no image', async (command, said) => {
+])('fails if the builder %s produces no image', async (command, said) => {
   write(withBuilder(command));
   expect(await up('--yes')).toMatchObject({ code: 2, err: expect.stringContaining(said) });
 });
 
-test.each(['./nosuch.sh', './main.js'])(
-  '%s cannot start, and leaves no timer that keeps skep running',
-  async (program) => {
-    write(withBuilder(`[${program}, "{image}"]`));
-    // Only a hook sees the timers that Node sets itself.
-    const timers: { _idleTimeout?: number; _destroyed?: boolean }[] = [];
-    const hook = createHook({
-      init: (_id, type, _by, made) => void (type === 'Timeout' && timers.push(made)),
-    }).enable();
-    const result = await up('--yes').finally(() => hook.disable());
-    expect(timers).not.toHaveLength(0);
-    expect(
-      timers.filter(({ _idleTimeout: ms = 0, _destroyed: isOver }) => ms > 3_600_000 && !isOver),
-    ).toHaveLength(0);
-    expect(result).toMatchObject({ code: 2, err: expect.stringMatching(`(requires|cannot run) ${program}`) });
-  },
-);
+test.each(['./nosuch.sh', './main.js'])('leaks no timer when %s fails to start', async (program) => {
+  write(withBuilder(`[${program}, "{image}"]`));
+  // Node's internal timers are only visible to an async hook.
+  const timers: { _idleTimeout?: number; _destroyed?: boolean }[] = [];
+  const hook = createHook({
+    init: (_id, type, _by, made) => void (type === 'Timeout' && timers.push(made)),
+  }).enable();
+  const result = await up('--yes').finally(() => hook.disable());
+  expect(timers).not.toHaveLength(0);
+  expect(
+    timers.filter(({ _idleTimeout: ms = 0, _destroyed: isOver }) => ms > 3_600_000 && !isOver),
+  ).toHaveLength(0);
+  expect(result).toMatchObject({ code: 2, err: expect.stringMatching(`(requires|cannot run) ${program}`) });
+});
 
-test('SIGTERM ends the children of the build command too', async () => {
+test("SIGTERM also kills the build command's children", async () => {
   write(withBuilder(`[/bin/sh, -c, '/bin/sleep 77 & echo $$! >../pid; wait', '{image}']`));
   const run = fixture.start(['up', '--yes', '-f', at('compose.yml'), 'shop'], { env: { PATH: top } });
   const read = (path: string): string => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '');
@@ -280,7 +277,7 @@ test('SIGTERM ends the children of the build command too', async () => {
   expect(await run.code).toBe(143);
 });
 
-test('it builds for the processor of the cells', async () => {
+test("builds for the cells' CPU architecture", async () => {
   await fixture.seed({ cells: [{ ...knowingCell('c-1'), arch: 'arm64' }] });
   expect((await up('--yes')).err).toContain('build --platform=linux/arm64 ');
   await fixture.seed({ cells: [knowingCell('c-2'), knowingCell('c-3')] });
@@ -289,7 +286,7 @@ test('it builds for the processor of the cells', async () => {
   expect(out).not.toContain('on c-1');
 });
 
-test('the processor is that of the cells that may run the service', () => {
+test('chooses the architecture of the cells eligible to run the service', () => {
   const cell = { cellId: 'a', os: 'linux', arch: 'x64', labels: {}, requiredTags: [], optionalTags: [] };
   const cells: BuildCell[] = [cell, cell, { ...cell, cellId: 'pi', arch: 'arm64', optionalTags: ['small'] }];
   const of = (rules: object, pinned?: string) => architectureFor(placementSchema.parse(rules), cells, pinned);
@@ -299,7 +296,7 @@ test('the processor is that of the cells that may run the service', () => {
     expect(of(rules)).toEqual({ arch: 'arm64', isPinned: false });
 });
 
-test('a Dockerfile names images in several ways', () => {
+test('finds image references in all Dockerfile forms', () => {
   const text = `\uFEFFARG A="a:1" B
 # FROM comment
 from --platform=$BUILDPLATFORM \\\r
@@ -323,7 +320,7 @@ test.each([
   [withBuilder('[pack]'), /refused.*must contain the \{image\}/s],
   [withBuilder('"pack {image}"'), /refused/],
   [withBuilder('["", "{image}"]'), /refused.*must specify an executable/s],
-])('a line that is not honoured is no note', async (files, finding) => {
+])('--check fails on a build setting that cannot be honoured', async (files, finding) => {
   write(files);
   const { code, err } = await up('--check');
   expect([code === 0, err]).toEqual([false, expect.stringMatching(finding)]);

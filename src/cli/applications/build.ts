@@ -38,11 +38,11 @@ interface BuildFlags {
 interface Site extends BuildEnvironment, BuildFlags {
   readonly cli: Cli;
   readonly application: string;
-  /** For a plan: the commands of the file that would run. */
+  /** In plan mode, warnings such as the build commands that would run. */
   readonly warnings: Set<string>;
   /** For a plan: the images that no cell has. */
   readonly missing: Set<string>;
-  /** For each name of an image on this machine, what this run has built under it last. */
+  /** The latest build in this run for each local image name. */
   readonly made: Map<string, { readonly build: Build; readonly platform: string | undefined }>;
 }
 
@@ -54,9 +54,9 @@ interface Built {
 }
 
 /**
- * Returns the application with the names that its images have in the cluster. Such a name is a hash of the sources, so
- * the same sources are not built again, and replace no instance.
- * @param all the builds of the whole file. One that `skep up SERVICE` leaves out may still be the base of another
+ * Returns the spec with the image names used in the cluster. Each name contains a hash of the sources, so unchanged
+ * sources cause no rebuild and replace no instances.
+ * @param all every build in the file, since one that `skep up SERVICE` skips may still be another's base
  */
 export async function buildImages(
   cli: Cli,
@@ -120,7 +120,7 @@ function withImages(
   builtFor: (service: string, image: string) => Built | undefined,
 ): DesiredLrpSpec {
   const main = builtFor(name, lrp.image);
-  // Only a sidecar with `after` can be a service of the file.
+  // Only a sidecar with `after` can come from a Compose service.
   const others = lrp.sidecars?.map((one) => builtFor(one.after ? one.name : '', one.image)) ?? [];
   const arch = [main, ...others].find((one) => one?.arch !== undefined)?.arch;
   const sidecars = lrp.sidecars?.map((one, at) => ({ ...one, image: others[at]?.image ?? one.image }));
@@ -144,14 +144,14 @@ function platformOf(cli: Cli, { service, platforms }: Build, { arch, isPinned }:
 }
 
 /**
- * Makes sure that the cluster has the image, and returns its name there.
- * @param before what the service runs
+ * Ensures that the cluster has the image, and returns its name there.
+ * @param before the service's current image
  */
 async function provide(site: Site, build: Build, platform: string | undefined, before: string | undefined) {
   const { cli } = site;
   const { service, image } = build;
   const repository = splitImage(image).name;
-  // Two applications may build the same sources. The push of one must not change what the other runs.
+  // Two applications may build the same sources, and a push from one must not affect the other.
   const nameOf = (...sums: string[]): string =>
     `${repository}:built-${hash('sha256', [site.application, platform, ...sums].join()).slice(0, 16)}`;
   const inputs = await inputsOf(site, build);
@@ -166,7 +166,8 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
       cli.note(`'skep up' will build ${image} first, and update ${service} if the image changes.`);
     } else {
       await make(site, build, inputs, platform);
-      // If a file has changed meanwhile, nobody knows which version is in the image. No later sources get this name.
+      // If a file changed during the build, the image could contain either version. Use a name that no later sources
+      // will match.
       const after = await inputsOf(site, build);
       if (after.hash !== inputs.hash) name = nameOf(inputs.hash, after.hash);
       await sendImage(cli, site.rehearse ? rehearsalTag(build) : image, name);
@@ -176,7 +177,7 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
     await tagIfRehearsed(cli, build, pushed.id);
   const isBuiltBefore = before?.startsWith(`${repository}:built-`) === true;
   if (before === undefined || before === name || !isBuiltBefore) return name;
-  // Other sources may give the same image, as when a file has changed that the Dockerfile does not copy.
+  // Different sources can produce the same image, for example if the Dockerfile does not copy the changed file.
   if (pushed?.id !== undefined && pushed.id === (await pushedAs(cli, before))?.id) return before;
   if (/:built-[a-f\d]{12}$/.test(before))
     cli.note(
@@ -203,7 +204,7 @@ async function make(site: Site, build: Build, inputs: Inputs, platform: string |
 }
 
 export async function sendImage(cli: Cli, image: string, name: string): Promise<void> {
-  // Standard output belongs to the plan.
+  // Keep standard output free for the plan.
   const aside: Cli = { ...cli, format: 'table', print: cli.note };
   const code = await pushAll(aside, { image }, { as: name }).catch((error: unknown) => {
     if (!(error instanceof SkepError) || error.field !== 'platform') throw error;
@@ -217,7 +218,7 @@ export async function sendImage(cli: Cli, image: string, name: string): Promise<
     );
 }
 
-/** Undefined: the server has an older release, and cannot say. */
+/** Returns undefined if the server is too old to have this endpoint. */
 const pushedAs = ({ client, signal }: Cli, image: string) =>
   client.call('getPushedImage', { query: { image } }, { signal }).catch(ifNotFound);
 

@@ -1,4 +1,4 @@
-/** Prints what Skep has to say about Compose files, and `skep up --check`. */
+/** Prints findings for Compose files, and implements `skep up --check`. */
 import { settingsOf, targetsText } from '../../api/routes/route-text.ts';
 import type { Finding } from '../../compose/read/finding.ts';
 import { printable } from '../../compose/read/printable.ts';
@@ -8,7 +8,7 @@ import { exitCodes } from '../core/exit-codes.ts';
 import type { Loaded } from './load.ts';
 import { defaultLines, settingLines } from './plan-end.ts';
 
-/** `compose.yml:12: warning: services.web.ipc: …`, as editors and compilers have it. */
+/** Uses the compiler format that editors understand: `compose.yml:12: warning: services.web.ipc: …`. */
 export function printFindings(cli: Cli, findings: readonly Finding[]): void {
   for (const { severity, file, line, key, text } of findings) {
     const all = [line === 0 ? file : `${file}:${line}`, severity, key, text].filter(Boolean).join(': ');
@@ -21,7 +21,7 @@ export function printFindings(cli: Cli, findings: readonly Finding[]): void {
 export async function printCheck(cli: Cli, { reading, findings, spec }: Loaded): Promise<number> {
   if (reading !== undefined && cli.flags.quiet !== true)
     await printData(cli.format === 'json' ? cli : { ...cli, format: 'yaml' }, printable(reading.project));
-  // Beside the findings, because programs read standard output as a Compose file.
+  // Print routes to standard error, because programs parse standard output as a Compose file.
   for (const route of spec?.routes ?? []) {
     const settings = settingsOf({ ...route, users: route.users?.map(({ name }) => name) });
     cli.note([`${routeName(route)} routes to ${targetsText(route)}`, ...settings].join('; '));

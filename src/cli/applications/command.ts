@@ -1,4 +1,4 @@
-/** `skep app`: lists, shows and removes applications, and has the commands about git. */
+/** `skep app`: lists, shows and removes applications, and manages Git deployments. */
 
 import type { Command } from '../command.ts';
 import { appCommand } from '../git/command.ts';

@@ -40,7 +40,10 @@ export async function itemAt(path: string, signal: AbortSignal): Promise<DiskIte
   }
 }
 
-/** What all have in common. Root is the default, and the API takes no number from 2^31, such as that of NFS's nobody. */
+/**
+ * Returns the owner and group shared by all entries. Omits root, the default, and IDs of 2^31 or more (such as NFS's
+ * nobody), which the API rejects.
+ */
 function ownerOf(all: readonly Stats[]): Omit<Access, 'mode'> {
   const common = (key: 'uid' | 'gid'): number | undefined => {
     const id = all[0]?.[key] ?? 0;
@@ -51,7 +54,7 @@ function ownerOf(all: readonly Stats[]): Omit<Access, 'mode'> {
 
 const textOf = (bytes: Buffer): string => (isUtf8(bytes) ? bytes.toString() : '');
 
-/** So much of a directory is read. Of the other files, size and time say whether they changed. */
+/** How much of a directory is read. Beyond that, changes are detected by file size and modification time. */
 const readMaxBytes = 32 * 2 ** 20;
 const textMaxChars = 2 ** 20;
 const ownersMax = 2_000;
@@ -67,7 +70,7 @@ async function folderAt(folder: string, signal: AbortSignal): Promise<DiskItem> 
       names.push(name);
       const path = join(folder, below, name);
       const found = await lstat(path);
-      // Only a directory that can travel needs an owner.
+      // The owner only matters for directories small enough to upload with the application.
       if (stats.length <= ownersMax) stats.push(found);
       hash.update(`${JSON.stringify(join(below, name))}\n`);
       if (found.isDirectory()) await visit(join(below, name));
@@ -84,7 +87,7 @@ async function folderAt(folder: string, signal: AbortSignal): Promise<DiskItem> 
     }
   };
   await visit('');
-  // Most files mount no directory, and are read faster without tar.
+  // Import lazily: most projects mount no directory, and load faster without tar.
   const { packDirectory: packFolder } = await import('../../base/directory-archive.ts');
   const packed = await packFolder(folder).then(
     (bytes) => ({ base64: bytes.toString('base64') }),

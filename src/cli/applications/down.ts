@@ -106,7 +106,7 @@ async function takeDown(cli: Cli, name: string, flags: Flags): Promise<number> {
   return code === exitCodes.done && hasRoutes && !detach ? await edgeInForce(cli, { revokes: true }) : code;
 }
 
-/** Without `--remove-orphans`, it only names the unfinished tasks. */
+/** Without `--remove-orphans`, only warns about unfinished tasks. */
 async function tasksToCancel(cli: Cli, name: string, removeOrphans: boolean): Promise<string[]> {
   const guids = (await listTasks(cli))
     .filter(

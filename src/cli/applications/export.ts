@@ -63,7 +63,7 @@ async function write(cli: Cli, name: string): Promise<undefined> {
   else cli.io.stdout.write(escapeData(text));
 }
 
-/** The settings of backups belong to the volumes, and the export writes them under `x-skep`. */
+/** Backup settings are stored on the volumes. The export writes them under `x-skep`. */
 async function withBackups({ client, signal }: Cli, spec: ApplicationSpec): Promise<ApplicationSpec> {
   const { rows } = await client.call('listVolumes', { query: { domain: spec.name } }, { signal });
   const volumes = spec.volumes.map((volume) => {
@@ -71,11 +71,11 @@ async function withBackups({ client, signal }: Cli, spec: ApplicationSpec): Prom
     const own = backup?.ofCluster === undefined ? backupSettingsSchema.safeParse(backup).data : undefined;
     return { ...volume, backup: noBackup === true ? 'off' : (own ?? volume.backup) };
   });
-  // A file has more under `backup` than the cluster keeps of an application.
+  // `backup` has more fields in a Compose file than in a stored application spec.
   return { ...spec, volumes: volumes as ApplicationSpec['volumes'] };
 }
 
-/** A comment that cannot be written must not keep the operator from the file. */
+/** A failure to generate this comment must not fail the export. */
 function describe(name: string, lrps: readonly DesiredLrp[]): string {
   try {
     return exportLrps(name, lrps);

@@ -1,4 +1,6 @@
-/** Adds the error of a health check to the step that waits for it. Until the start has failed, only the cell knows it. */
+/**
+ * Adds a failing health check's error to the step waiting for it. Until startup fails, only the cell has that error.
+ */
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
 import type { Cli } from '../cli.ts';
 
@@ -35,7 +37,7 @@ export function failingChecks(cli: Cli): (view: ApplicationView) => Promise<Appl
   };
 }
 
-/** The progress continues without it when no answer comes. */
+/** Best effort: progress is still shown if the request fails. */
 async function errorOf({ client, signal }: Cli, guid: string): Promise<string | undefined> {
   const why = await client
     .call('why', { params: { guid } }, { signal, deadlineMs: askDeadlineMs })

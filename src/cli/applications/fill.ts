@@ -1,4 +1,4 @@
-/** Fills the volumes of an application from the directories of this machine, before anything starts on them. */
+/** Populates an application's volumes from local directories before any service uses them. */
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
@@ -22,7 +22,7 @@ export function refuseUnknownRefill({ fills }: Filling, refill: readonly string[
   });
 }
 
-/** All questions come first, so that nobody has to wait for the next one. Returns the volumes that it has filled. */
+/** Prompts up front, so that the user need not wait between prompts. Returns the volumes that were populated. */
 export async function fillVolumes(
   cli: Cli,
   { spec, fills }: Filling,
@@ -46,7 +46,7 @@ export async function fillVolumes(
   return due.map(({ volume }) => volume);
 }
 
-/** `--yes` is no answer here, because the volume may hold what users have written since. */
+/** `--yes` does not confirm this, because the volume may contain newer user data. */
 async function wantsRefill(cli: Cli, domain: string, name: string, path: string): Promise<boolean> {
   const text = volumeText({ domain, name });
   const question = `Replace the data in volume ${text} with the contents of ${path}? A copy of the previous data is retained. [y/N]`;
@@ -58,7 +58,10 @@ async function wantsRefill(cli: Cli, domain: string, name: string, path: string)
   return false;
 }
 
-/** Where the plan puts the service that mounts it. The one with the most volumes decides, because they need one home. */
+/**
+ * Returns the planned cell of a service that mounts the volume. The service with the most volumes wins, because they
+ * must share a home.
+ */
 function cellFor({ services }: ApplicationSpec, plan: ApplicationPlan, name: string): string | undefined {
   return services
     .filter(({ lrp }) => volumeMounts(lrp).some(({ volume }) => volume === name))

@@ -1,4 +1,4 @@
-/** Finds an application, and tells it from an LRP with the same name. */
+/** Finds an application, distinguishing it from an LRP with the same name. */
 
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -9,7 +9,7 @@ import { type Command } from '../command.ts';
 export const findApplication = ({ client, signal }: Cli, name: string): Promise<ApplicationView> =>
   client.call('getApplication', { params: { name } }, { signal });
 
-/** An older server has no applications, and answers as for an unknown name. */
+/** Older servers without application support also return `ResourceNotFound`. */
 export function ifAny<T>(answer: Promise<T>): Promise<T | undefined> {
   return answer.catch((error: unknown) => {
     if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
@@ -28,7 +28,7 @@ export interface KindFlags {
 export const withKindFlags = (command: Command): Command =>
   command.option('--app', 'treat NAME as an application').option('--lrp', 'treat NAME as a service');
 
-/** Undefined: the name means an LRP. Throws when it may mean both. */
+/** Returns undefined if the name refers to an LRP. Throws if it is ambiguous. */
 export async function meantApplication(
   cli: Cli,
   name: string,

@@ -1,8 +1,8 @@
-/** The flags that say how long a command watches an apply. */
+/** Flags that control how long a command waits for a deployment. */
 import { type Command, Option } from '../command.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 
-/** Each step has a deadline of its own in the cluster. Only a canary waits without one. */
+/** The cluster enforces its own deadline on each step, except for a waiting canary. */
 export const applyTimeoutMs = 2 * 3_600_000;
 
 export const withFollowFlags = (command: Command): Command =>

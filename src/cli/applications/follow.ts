@@ -1,4 +1,4 @@
-/** Watches an apply until it has ended. The cluster carries it out, so Ctrl-C only ends the watching. */
+/** Watches a deployment until it finishes. It runs in the cluster, so Ctrl-C only stops watching. */
 
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -25,7 +25,7 @@ function stepNews({ reloading }: FollowFlags): (view: ApplicationView | undefine
     if (view === undefined || view.apply.endedAt !== undefined) return [];
     const { steps } = view.apply;
     const last = told;
-    // Most steps have begun by the second look.
+    // Skip waiting steps on the first poll, since most will have started by the second.
     told = stepLines(steps, reloading).map((line, place) =>
       !last && steps[place]?.state === 'waiting' ? '' : line,
     );
@@ -39,10 +39,10 @@ const removedMeanwhile = (name: string): SkepError =>
 interface FollowFlags extends WaitFlags {
   /** Only `skep down` expects that the application may be gone at the end. */
   readonly isDown?: boolean;
-  /** It returns when all is new and healthy. */
+  /** Return as soon as all services are updated and healthy. */
   readonly skipsWatch?: boolean;
   readonly reloading?: readonly string[];
-  /** The last check before the application counts as up. Returns the exit status. */
+  /** The final check before the application is considered up. Returns the exit status. */
   readonly inForce?: () => Promise<number>;
 }
 
@@ -124,7 +124,7 @@ async function tellEnd(
   return exitCodes.failed;
 }
 
-/** Nothing had to change. A script still relies on a healthy application when the command has ended. */
+/** Waits for the application to be healthy, which scripts rely on even if nothing changed. */
 export async function untilHealthy(
   cli: Cli,
   name: string,

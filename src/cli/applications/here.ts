@@ -1,4 +1,4 @@
-/** The application of the working directory, for commands that read no more of its Compose files than the name. */
+/** Finds the application in the working directory, for commands that need only its name. */
 import { existsSync } from 'node:fs';
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -17,17 +17,17 @@ export const namesApplication = ({ io, project }: Place): boolean =>
   Boolean(io.env['COMPOSE_FILE'] || io.env['COMPOSE_PROJECT_NAME']) ||
   directoriesUp().some((directory) => usualNames.some((name) => existsSync(`${directory}${name}`)));
 
-/** A quick look, so that commands in other directories load no reader of YAML. */
+/** A cheap check that avoids loading the YAML parser in other directories. */
 export const mayHaveApplication = (place: Place): boolean => namesApplication(place) || existsSync('.env');
 
-/** The name that `skep up` would give it. Undefined: there is no Compose file, or it cannot be read. */
+/** Returns the name that `skep up` would use, or undefined if there is no readable Compose file. */
 export async function applicationHere(place: Place): Promise<string | undefined> {
   if (!mayHaveApplication(place)) return undefined;
   const { projectNameHere } = await import('./project-files.ts');
   return projectNameHere(place.io.env, place.project);
 }
 
-/** The word for the application of the directory. */
+/** Shorthand for the application in the current directory. */
 export const here = '.';
 
 /** Throws `InvalidRequest` in a directory without an application. */
@@ -50,7 +50,7 @@ export async function meantHere(
   return (await meantApplication(cli, own, { ...flags, app: true })) ?? own;
 }
 
-/** The application, if the names mean a whole one: no name, `.`, or a name that no LRP has. */
+/** Returns the application if the arguments refer to one: no name, `.`, or a name that matches no LRP. */
 export async function wholeApplication(
   cli: Cli,
   names: readonly string[],
@@ -65,8 +65,8 @@ export async function wholeApplication(
 }
 
 /**
- * For a command that only looks. The beginning of a name is enough there, so the application counts only when the name
- * means no single LRP.
+ * For read-only commands, which accept name prefixes. Falls back to an application only if the name does not match
+ * exactly one LRP.
  */
 export async function orApplication(cli: Cli, name: string, error: unknown): Promise<string> {
   const isUnclear = error instanceof SkepError && ['InvalidRequest', 'ResourceNotFound'].includes(error.code);

@@ -1,4 +1,4 @@
-/** An application is up only when its routes and published ports answer. */
+/** An application is up only once its routes and published ports are serving. */
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { guardsOthers, type Lack } from '../../api/status/in-force.ts';
 import type { Cli } from '../cli.ts';

@@ -15,7 +15,7 @@ function load(options: FileOptions = {}, typed = '') {
   return loadApplication({ io: { env: {}, stdin }, signal: new AbortController().signal }, options);
 }
 
-test('it finds the file above this folder, its override, .env, and what they mount', async () => {
+test('finds the file in a parent directory, with its override, .env and mounted paths', async () => {
   const folder = inDirectory(
     {
       'docker-compose.yml':
@@ -57,7 +57,7 @@ test.each<[string, Record<string, string>, string, string?]>([
     'deploy top:deploy',
   ],
   ['both from below', { '.env': 'TAG=2', 'sub/.env': 'TAG=3' }, 'shop dev:3', 'sub'],
-])('it chooses as Compose does: %s', async (_, more, expected, below) => {
+])('selects files as Compose does: %s', async (_, more, expected, below) => {
   const file = (image: string) => `services: {a: {image: "${image}:\${TAG:-1}"}}`;
   const files = { 'compose.yml': file('base'), 'prod.yml': file('prod') };
   inDirectory({ ...files, 'docker-compose.override.yml': file('dev'), ...more }, below);
@@ -65,7 +65,7 @@ test.each<[string, Record<string, string>, string, string?]>([
   expect(`${name} ${services[0]?.lrp.image}`).toBe(expected);
 });
 
-test('it says which files it reads, and chooses none by a broken .env', async () => {
+test('reports which files it uses, and rejects a malformed .env', async () => {
   const file = 'services: {a: {image: a}}';
   inDirectory({ 'compose.yml': file, 'docker-compose.yml': file, other: 'COMPOSE_FILE=docker-compose.yml' });
   const notes: string[] = [];
@@ -83,7 +83,7 @@ test('it says which files it reads, and chooses none by a broken .env', async ()
   expect(await load()).toMatchObject({ findings: [{ file: '.env', line: 1, severity: 'refused' }] });
 });
 
-test('the digest of a folder follows its content, and not its times', async () => {
+test("a directory's digest depends on its contents, not its timestamps", async () => {
   inDirectory({ 'compose.yaml': 'services: {a: {image: a, volumes: ["./data:/d"]}}', 'data/row': '1' });
   const digest = async () => specOf(await load()).volumes[0]?.fill?.digest;
   const first = await digest();
@@ -93,7 +93,7 @@ test('the digest of a folder follows its content, and not its times', async () =
   expect(await digest()).not.toBe(first);
 });
 
-test('a mounted file travels with its mode and owner', async () => {
+test('a mounted file keeps its mode and owner', async () => {
   inDirectory({ 'compose.yaml': 'services: {a: {image: a, volumes: ["./id:/id:ro"]}}', id: 'x' });
   if (process.getuid?.() === 0) chownSync('id', 999, 70);
   chmodSync('id', 0o600);
@@ -103,7 +103,7 @@ test('a mounted file travels with its mode and owner', async () => {
   ]);
 });
 
-test('it passes on the backups that the client must set', async () => {
+test('returns the backup settings that the client must apply', async () => {
   inDirectory({
     'compose.yaml':
       'services: {a: {image: a}}\nvolumes: {v: {x-skep: {backup: {target: /b}, standby: {}}}, w: {x-skep: {backup: off}}}',
@@ -116,7 +116,7 @@ test('it passes on the backups that the client must set', async () => {
   ]);
 });
 
-test('it takes the input, an env file, a profile and a name', async () => {
+test('accepts standard input, an env file, a profile and a name', async () => {
   inDirectory({ other: 'TAG=8' });
   const text = 'services: {a: {image: "a:${TAG}", profiles: [x]}}';
   const { services } = specOf(
@@ -125,7 +125,7 @@ test('it takes the input, an env file, a profile and a name', async () => {
   expect(services[0]?.lrp).toMatchObject({ guid: 'mail_a', image: 'a:8' });
 });
 
-test('it refuses what is missing, too large, or no file', async () => {
+test('rejects missing files, oversized files and directories', async () => {
   inDirectory({
     'a.yml': 'services: {a: {image: a, volumes: ["./big:/b"]}}',
     big: 'x'.repeat(2 ** 20 + 1),
@@ -162,7 +162,7 @@ test.each([
   ['conf/tls/db.key', 'secret'],
   ['conf/site.p12', 'secret'],
   ['conf/keyboard.conf', 'file'],
-])('a directory with %s travels as a %s', async (path, kind) => {
+])('uploads a directory containing %s as a %s', async (path, kind) => {
   inDirectory({
     'compose.yaml': `services: {web: {image: web, volumes: ["./${path.slice(0, 4)}:/c:ro"]}}`,
     [path]: 'x',
@@ -170,7 +170,7 @@ test.each([
   expect(specOf(await load()).secrets).toMatchObject([{ kind }]);
 });
 
-test('an empty directory gives its mode to the volume', async () => {
+test('an empty directory with a custom mode still populates its volume', async () => {
   const folder = inDirectory({ 'compose.yaml': 'services: {a: {image: x, volumes: ["./data:/data"]}}' });
   mkdirSync(join(folder, 'data'), { mode: 0o700 });
   expect((await load()).fills).toEqual([{ volume: 'data.folder', path: join(folder, 'data') }]);

@@ -26,29 +26,29 @@ export interface FileOptions {
   readonly file?: readonly string[] | undefined;
   readonly envFile?: readonly string[] | undefined;
   readonly profile?: readonly string[] | undefined;
-  /** An application, or a service of the one that runs. */
+  /** An application name, or a service in the running application. */
   readonly name?: string | undefined;
-  /** The application, so that `name` is a service. Empty: the one of the files. */
+  /** The application name. If set, `name` is a service. An empty string uses the name from the files. */
   readonly projectName?: string | undefined;
-  /** Only these change, with what they depend on. */
+  /** Deploy only these services and their dependencies. */
   readonly services?: readonly string[];
   /** `false` leaves their dependencies unchanged. */
   readonly deps?: boolean | undefined;
   readonly projectDirectory?: string | undefined;
-  /** The text of the file `-`. Absent: it comes from standard input. */
+  /** The contents of the file `-`. Defaults to standard input. */
   readonly input?: string | undefined;
-  /** `true`: no cluster is asked. */
+  /** Validate without contacting a cluster. */
   readonly check?: boolean | undefined;
 }
 
 export interface Loaded extends Translation {
-  /** Absent: the files cannot be read. */
+  /** Absent if the files cannot be read. */
   readonly reading?: Reading;
-  /** The services that are to change. Absent: all. */
+  /** The services to deploy. Defaults to all. */
   readonly only?: readonly ApplicationService[];
   /** Explains how an ambiguous name was interpreted. */
   readonly remark?: string | undefined;
-  /** The directories of this machine from which new volumes are filled. */
+  /** The local directories that new volumes are populated from. */
   readonly fills: readonly { readonly volume: string; readonly path: string }[];
 }
 
@@ -71,7 +71,7 @@ export const withFileOptions = (command: Command): Command =>
       "base directory for relative paths and .env (default: the first file's directory)",
     );
 
-/** Adds the flags before the command. They are Compose's, so all arguments are then services. */
+/** Merges in the Compose-style flags given before the command. With these, all arguments are service names. */
 export function withProjectFlags<T extends FileOptions>({ project }: Pick<Cli, 'project'>, flags: T): T {
   if (project === undefined) return flags;
   const all = (first: readonly string[], later: readonly string[] = []) =>
@@ -122,7 +122,8 @@ export async function loadApplication(cli: Surroundings, options: FileOptions): 
   if (projectName !== undefined) {
     meant = { name: projectName || undefined, services: name === undefined ? [] : [name, ...services] };
   } else if (client && choice && name !== undefined) {
-    // The second try finds a service whose profile has a mistake. If both fail, the files may need the name.
+    // The second attempt finds a service whose profile contains an error. If both fail, the files may need the
+    // application name.
     const reading = readAs({ services: [name, ...services] }).reading ?? readAs({ services: [] }).reading;
     if (reading !== undefined) meant = await meantBy({ client, signal }, reading, name, services);
   }
@@ -163,7 +164,7 @@ async function translated(
   return { ...rest, reading, findings, fills, ...(spec && !isRefused(findings) && { spec }) };
 }
 
-/** A directory keeps the volume that it has. */
+/** Fetches the existing volumes, so that each directory keeps its volume. */
 async function earlierOf(
   { client, signal }: Surroundings,
   { project: { name } }: Reading,
@@ -178,7 +179,7 @@ async function earlierOf(
   return { volumes: all.map((one) => one.name), spec: stored?.spec };
 }
 
-/** Only hosts of a mesh have an outer address. Every user may list the cells. */
+/** Only hosts in a mesh have an outer address. Any user is allowed to list cells. */
 async function meshOf({ client, signal }: Surroundings, { project }: Reading): Promise<boolean | 'unasked'> {
   const isNeeded = Object.values(project.networks ?? {}).some((one) => 'driver_opts' in one);
   if (client === undefined || !isNeeded) return 'unasked';

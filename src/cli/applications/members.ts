@@ -1,12 +1,12 @@
-/** What belongs to an application, for the `--app` of lists whose rows do not say so. */
+/** Determines what belongs to an application, for `--app` on lists whose rows do not include it. */
 import { lrpNameOf } from '../../model/application-names.ts';
 import type { Cli } from '../cli.ts';
 import { listLrps, listTasks } from '../lookup.ts';
 import { findApplication } from './find.ts';
 
 /**
- * Tells whether an LRP, task, route, volume or schedule is of the application. For something removed, the beginning of
- * its name decides. Throws `ResourceNotFound` for an unknown application.
+ * Returns a predicate for whether an LRP, task, route, volume or schedule belongs to the application. Removed objects
+ * are matched by name prefix. Throws `ResourceNotFound` for an unknown application.
  */
 export async function membersOf(
   cli: Cli,

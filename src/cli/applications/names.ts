@@ -1,4 +1,4 @@
-/** What the names after `skep up` mean: an application, services of it, or both. */
+/** Interprets the arguments of `skep up` as an application, its services, or both. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
@@ -9,16 +9,16 @@ import type { Cli } from '../cli.ts';
 import { ifAny } from './find.ts';
 
 export interface Meant {
-  /** The application. Absent: the one of the files. */
+  /** The application name. Defaults to the name from the files. */
   readonly name?: string | undefined;
   readonly services: readonly string[];
-  /** For somebody who may have meant a service. */
+  /** An explanation for users who may have meant a service. */
   readonly remark?: string;
 }
 
 /**
- * The first name is a service only if the application of the directory runs, and no application has that name.
- * @param reading what the directory has without a name
+ * The first name is a service only if the directory's application is running and no application has that name.
+ * @param reading the directory's project under its default name
  */
 export async function meantBy(
   { client, signal }: Pick<Cli, 'client' | 'signal'>,
@@ -44,7 +44,7 @@ export async function meantBy(
   };
 }
 
-/** The name of a directory is made to fit. A name that somebody has typed may be a mistake, such as a file without -f. */
+/** Directory names are normalised, but an invalid typed name may be a mistake, such as a file name without -f. */
 export function refuseOddName(name: string | undefined): void {
   if (name === undefined || /^[a-z\d][\w-]*$/i.test(name)) return;
   throw new SkepError('InvalidRequest', `invalid application name ${JSON.stringify(name)}`, {

@@ -1,4 +1,4 @@
-/** Looks at what Swarm or Compose still runs of an application, and stops and starts it. */
+/** Inspects, stops and starts the services of an application that Swarm or Compose still runs. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { applicationOf, stackLabel } from '../../compose/import/engine.ts';
@@ -19,7 +19,7 @@ import type { Cli } from '../cli.ts';
 import { type EngineInfo, listContainers, noManager, readContainers, readSwarm } from '../local-engine.ts';
 
 const lookEveryMs = 250;
-/** On top of the time that its containers get to stop. */
+/** Added to the containers' stop grace period. */
 const stopMs = 60_000;
 const updateTries = 5;
 
@@ -37,7 +37,7 @@ export class OldServices {
     this.#keys = services.flatMap(serviceNamesOf);
   }
 
-  /** `elsewhere`: its stack runs here, but only a manager can see and stop it. */
+  /** `elsewhere` is set if the stack runs on this Swarm worker, since only a manager can inspect and stop it. */
   async look(): Promise<ReturnType<typeof findOld> & { engine: Engine; elsewhere?: SkepError }> {
     const local = await this.#cli.io.localEngine(this.#cli.signal);
     const info = await local.get<EngineInfo>('/info');
@@ -58,7 +58,7 @@ export class OldServices {
     };
   }
 
-  /** Returns when none of their containers runs. */
+  /** Returns once all their containers have stopped. */
   async stop(olds: readonly Old[]): Promise<void> {
     const { io, signal, note } = this.#cli;
     const { own } = olds.length === 0 ? { own: [] } : await this.look();
@@ -84,7 +84,7 @@ export class OldServices {
     }
   }
 
-  /** @param since when the move began */
+  /** @param since when the migration started */
   async start(olds: readonly Old[], since: number): Promise<void> {
     const local = await this.#cli.io.localEngine(this.#cli.signal);
     await this.#update(olds, ({ service }) => service && restartedSpec(service.Spec));
@@ -97,7 +97,7 @@ export class OldServices {
     return among(own, olds).filter(isMeant);
   }
 
-  /** Swarm changes a service by itself too, and then refuses an update that was made from the older one. */
+  /** Retries, because Swarm also modifies services and rejects updates based on a stale version. */
   async #update(olds: readonly Old[], change: typeof stoppedSpec): Promise<void> {
     const local = await this.#cli.io.localEngine(this.#cli.signal);
     for (let tried = 1; ; tried++) {

@@ -1,4 +1,4 @@
-/** The last lines of the plan of a Compose file, and of `skep up --check`. */
+/** The notes printed at the end of a Compose plan and of `skep up --check`. */
 
 import { someOf } from '../../base/core/text.ts';
 import type { Project } from '../../compose/read/project.ts';
@@ -54,7 +54,7 @@ export const settingLines = (
   cells?: readonly CellPresence[],
 ): string[] => cellSettingLines(project, spec, cells);
 
-/** Only what no cell of the cluster allows yet. */
+/** Lists only the settings that no cell provides yet. */
 export async function missingSettings(
   { client, signal }: Cli,
   project: Project,

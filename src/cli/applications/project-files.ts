@@ -20,7 +20,7 @@ export const filesHere = (given: Pick<Choosing, 'read' | 'shell' | 'envFiles'>, 
 export const directoryNameOf = (files: readonly string[], directory?: string): string =>
   basename(resolve(directory ?? dirname(files[0] ?? '')));
 
-/** Undefined: there is no file, or one of them cannot be read. */
+/** Returns undefined if there are no files, or one cannot be read. */
 export function projectNameHere(shell: Io['env'], flags: ProjectFlags | undefined): string | undefined {
   const named = flags?.name || shell['COMPOSE_PROJECT_NAME'];
   if (named) return named.toLowerCase();
@@ -44,7 +44,7 @@ export function variableHere(
 
 function requestHere(shell: Io['env'], flags: ProjectFlags | undefined): ReadRequest | undefined {
   const { name, profiles, directory } = flags ?? {};
-  // A pipe would wait for its writer, and its text would be gone for `skep up`.
+  // Skip pipes: reading one could block, and would consume the input that `skep up` needs.
   const read = (path: string) =>
     statSync(path, { throwIfNoEntry: false })?.isFile() ? textAt(path) : undefined;
   const given = { read, shell, envFiles: flags?.envFiles.length ? flags.envFiles : undefined };
@@ -67,11 +67,11 @@ export const tooLarge = `it is larger than ${maxFileBytes / 2 ** 20} MiB`;
 export function textAt(path: string): string | undefined {
   try {
     const found = statSync(path);
-    // People keep Python's packages in a directory of this name.
+    // `.env` is also a common name for a Python virtual environment.
     if (found.isDirectory() && basename(path) === '.env') return undefined;
     if (found.isDirectory()) throw new Error('it is a directory');
     if (found.size > maxFileBytes) throw new Error(tooLarge);
-    // A device may have no end. A pipe is how a shell passes `<(sops -d .env)`.
+    // Reject devices, which may never reach EOF. Allow pipes, which shells use for `<(sops -d .env)`.
     if (!found.isFile() && !found.isFIFO() && path !== '/dev/null') throw new Error('not a regular file');
     return readText(path);
   } catch (error) {

@@ -45,7 +45,7 @@ export async function printRevisions(
   return undefined;
 }
 
-/** An application has these in its file. */
+/** Flags for single services only. An application sets these in its Compose file. */
 const ofLrps = {
   maxParallel: '--max-parallel',
   healthyFor: '--healthy-for',
@@ -53,7 +53,10 @@ const ofLrps = {
   stopFirst: '--stop-first',
 } as const;
 
-/** A change of one service makes no revision of its application. Undefined: no service has ever changed. */
+/**
+ * Suggests a single-service rollback, since changing one service creates no application revision. Returns undefined if
+ * no service has ever changed.
+ */
 function oneServiceText({ services }: ApplicationView): string | undefined {
   const changed = services.filter(({ definition = 1 }) => definition > 1).map(({ guid }) => guid);
   if (changed.length === 0) return undefined;

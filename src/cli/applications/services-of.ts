@@ -1,4 +1,4 @@
-/** The services that `stop`, `start` and `restart` of a whole application concern. */
+/** Selects the services affected by `stop`, `start` and `restart` on a whole application. */
 
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -9,8 +9,8 @@ import { findLrp, listLrps } from '../lookup.ts';
 import { applicationIfAny } from './find.ts';
 
 /**
- * In the order of their dependencies. A one-shot service that has completed is left out, so that it does not run again.
- * Throws while the application is down or changes.
+ * Returns the services in dependency order, omitting completed one-shot services so that they do not run again. Throws
+ * if the application is down or being deployed.
  */
 export async function servicesOf(
   cli: Cli,
@@ -29,12 +29,15 @@ export async function servicesOf(
   );
 }
 
-/** The stopped services that this one depends on, also through others. None while its application is not at rest. */
+/**
+ * Returns a service's stopped dependencies, including transitive ones. Empty if the application is down or being
+ * deployed.
+ */
 export async function stoppedNeeds(cli: Cli, { guid, domain }: DesiredLrp): Promise<DesiredLrp[]> {
   const view = await applicationIfAny(cli, domain);
   const own = view?.services.find((one) => one.guid === guid);
   if (view === undefined || own === undefined || (view.state !== 'up' && view.state !== 'failed')) return [];
-  // A loop over a set also visits what it adds.
+  // Iterating over a Set also visits items added during the loop.
   const needed = new Set([own.name]);
   for (const name of needed)
     for (const { kind, from, to } of view.connections)

@@ -1,4 +1,4 @@
-/** Reads this host's engine, writes the files, and gives the cluster the networks and secrets that they name. */
+/** Generates Compose files from the local engine, and adds the networks and secrets they reference to the cluster. */
 
 import { existsSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -49,7 +49,7 @@ export async function importSwarm(cli: Cli, names: readonly string[], { to }: Im
     'stack',
   );
   const around = await surroundings(cli, engine);
-  // The list has the host's own network under another id than services have for it.
+  // The list shows the host network under a different ID than Swarm services use.
   const host = await engine.get<Network>('/networks/host?scope=swarm').catch(() => []);
   const configs = await engine.get<SwarmConfig[]>('/configs');
   const facts = { ...swarm, ...around, networks: around.networks.concat(host), configs };
@@ -131,7 +131,7 @@ async function finish(
     : exitCodes.partial;
 }
 
-/** The file comes last, so it never names one that is missing. */
+/** Writes the Compose file last, so that it never references a missing file. */
 function write(cli: Cli, { application, text, others, notes }: ImportedFile, folder: string) {
   const path = join(folder, `${application}.yml`);
   const all = [
@@ -157,7 +157,7 @@ function write(cli: Cli, { application, text, others, notes }: ImportedFile, fol
   return { path, isWritten: true };
 }
 
-/** Returns whether the cluster has them all. */
+/** Returns whether the cluster now has all the networks. */
 async function declareNetworks(
   { client, signal, note, warn }: Cli,
   names: readonly string[],
@@ -176,7 +176,7 @@ async function declareNetworks(
   }
 }
 
-/** Returns whether the cluster has them all. */
+/** Returns whether the cluster now has all the secrets. */
 async function takeSecrets(cli: Cli, secrets: readonly SwarmSecret[]): Promise<boolean> {
   if (secrets.length === 0) return true;
   const { rows } = await cli.client.call(
@@ -210,7 +210,7 @@ async function takeSecrets(cli: Cli, secrets: readonly SwarmSecret[]): Promise<b
   return hasAll;
 }
 
-/** Returns why it failed. */
+/** Imports one secret. Returns the reason if it fails. */
 async function take(
   { client, signal, note }: Cli,
   { name, holders }: SwarmSecret,

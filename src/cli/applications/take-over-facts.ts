@@ -1,4 +1,4 @@
-/** Puts together what the engine and the cluster know of an application that Swarm or Compose still has. */
+/** Gathers engine and cluster state for an application that is still managed by Swarm or Compose. */
 
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -12,7 +12,7 @@ import { applicationIfAny } from './find.ts';
 import type { Loaded } from './load.ts';
 import { OldServices } from './old-services.ts';
 
-/** `skep up` does not wait longer for an engine that it may not need. */
+/** A short timeout, because `skep up` may not need the local engine at all. */
 const glanceMs = 3_000;
 export const surveyDeadlineMs = 30_000;
 
@@ -62,7 +62,7 @@ export async function gatherTakeOverFacts(
   };
 }
 
-/** For `skep up` without the flag. A machine without Docker has nothing to say. */
+/** Warns if Docker still runs the application and --take-over was omitted. Does nothing on a machine without Docker. */
 export async function warnOfOld(cli: Cli, move: Move): Promise<void> {
   const { spec } = move.request;
   const late = () => new SkepError('Timeout', 'the container engine is not responding');

@@ -1,6 +1,6 @@
 /**
- * `skep up --take-over`. It keeps no progress of its own: the cluster and the engine show how far it is, so the same
- * command continues after an interruption.
+ * `skep up --take-over`. Progress is derived from the cluster and the engine rather than stored, so rerunning the
+ * command resumes after an interruption.
  */
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
@@ -44,10 +44,10 @@ import { gatherTakeOverFacts, type Move, surveyDeadlineMs, surveyOf } from './ta
 import { keepRunningImages } from './take-over-images.ts';
 
 const lookEveryMs = 300;
-/** Requests that the old proxy has taken must end. */
+/** Time for the old proxy's in-flight requests to finish. */
 const drainMs = 3_000;
 const certificateMs = 120_000;
-/** Swarm's nodes give up a port some seconds after its service. */
+/** Swarm nodes release a port several seconds after its service does. */
 const portMs = 45_000;
 
 /** Returns the exit status. */
@@ -100,16 +100,16 @@ export async function takeOver(cli: Cli, move: Move): Promise<number> {
   return code;
 }
 
-/** Standard output has the result of the first apply. */
+/** Keeps standard output for the result of the first deployment. */
 const asideOf = (cli: Cli): Cli => ({ ...cli, format: 'table', print: cli.note });
 
-/** Nobody has the ports meanwhile, so only a lost server is worth the patience of `follow`. */
+/** Nothing is serving the ports at this point, so `follow` should retry only if the server is unavailable. */
 function refusalOf(error: unknown): SkepError {
   if (error instanceof SkepError && error.code !== 'Unavailable') return error;
   throw error;
 }
 
-/** Why Skep cannot serve the routes of these names yet. Empty: it can. */
+/** Returns why Skep cannot serve these routes yet, or an empty string if it can. */
 function obstacleOf(names: readonly string[], { rows, edge }: RouteList): string {
   const host = edge.hosts.find(({ address, problem }) => address !== undefined && problem !== undefined);
   if (edge.front === undefined && host === undefined) return '';
@@ -149,7 +149,7 @@ class TakeOver {
     const rest = this.#up('volume', 'last');
     if (rest.length > 0) await this.#cli.io.clock.sleep(drainMs, this.#cli.signal);
     await this.#olds.stop(rest);
-    // The order and the pace of the move are not in the file, so the next plan would show them as changes.
+    // Deploy the original spec, or the next plan would show the migration's ordering and pacing as changes.
     const quiet: Cli = { ...this.#cli, flags: { ...this.#cli.flags, quiet: true }, note: () => undefined };
     if ((await this.#applyAgain(this.#scene.spec, 'finish the migration', [], quiet)) !== exitCodes.done)
       return exitCodes.partial;
@@ -160,17 +160,17 @@ class TakeOver {
     return await applicationInForce(this.#cli, { name: this.#spec.name, routes: [] });
   }
 
-  /** The plan lacks the ports that old services hold, because the cluster would refuse them. */
+  /** Omits ports still held by the old services, because the cluster would reject them. */
   async #startNew(): Promise<number> {
     const { request, flags, hooks } = this.#move;
     const [cli, scene, spec] = [this.#cli, this.#scene, this.#spec];
-    // While an old service ran, its directory had the newest data.
+    // If the old service is still running, its directory has the latest data.
     const mounted = this.#up('first').flatMap((old) => allMounts(serviceFor(spec, old)?.lrp ?? {}));
     const refill = spec.volumes.flatMap(({ name, fill }) =>
       fill && mounted.some((one) => one.kind === 'volume' && one.volume === name) ? name : [],
     );
     const planned = () => ({ ...request, refill: [...(request.refill ?? []), ...refill] });
-    // Once the old container has stopped, nothing shows which of several Docker volumes it had.
+    // Pin the Docker volumes to adopt. Once the old container stops, there is no way to tell which ones it used.
     const applied = ({ volumes }: ApplicationPlan): ApplyRequest => ({
       ...planned(),
       spec: withoutPorts(spec, this.#up('port')),
@@ -210,7 +210,7 @@ class TakeOver {
     }
   }
 
-  /** The cell starts the new container by itself when the old one has ended. */
+  /** The cell starts the new container automatically once the old one exits. */
   async #stopAwaited(signal: AbortSignal): Promise<void> {
     const cli = this.#cli;
     let open = this.#up('volume');
@@ -232,7 +232,7 @@ class TakeOver {
     }
   }
 
-  /** Plans until the cluster no longer refuses the ports of these stopped services. */
+  /** Retries the plan until the stopped services' ports are free. */
   async #untilFree(body: ApplyRequest, stopped: readonly Old[], cli = this.#cli): Promise<void> {
     if (stopped.every(({ ports }) => ports.length === 0)) return;
     const request = { params: { name: this.#spec.name }, body };
@@ -276,7 +276,9 @@ class TakeOver {
     return true;
   }
 
-  /** Nobody has the ports between the stop and the apply, so a lost terminal does not end that part. */
+  /**
+   * Nothing serves the ports between the stop and the deployment, so this part continues even if the terminal closes.
+   */
   async #handOverPorts(): Promise<number> {
     const holders = this.#up('port');
     if (holders.length === 0) return exitCodes.done;
@@ -312,7 +314,7 @@ class TakeOver {
       : await followApply(asideOf({ ...cli, signal: this.#cli.signal }), spec.name, id, waiting);
   }
 
-  /** No old service with data starts before all containers of Skep have ended. */
+  /** Old services with data restart only after all Skep containers have stopped. */
   async goBack(): Promise<void> {
     const [cli, { own, since }, { name }] = [this.#cli, this.#scene, this.#spec];
     try {
@@ -347,13 +349,13 @@ class TakeOver {
     }
   }
 
-  /** Its logs go with it. */
+  /** Prints a service's last logs, which are lost when it is removed. */
   async #tellOutput(guid: ProcessGuid | undefined): Promise<void> {
     if (guid === undefined) return;
     const { io, warn } = this.#cli;
     warn(`Last output from ${guid}:`);
     const aside = { ...asideOf(this.#cli), io: { ...io, stdout: io.stderr } };
-    // One that never crashed has no previous container.
+    // An instance that never crashed has no previous container.
     for (const previous of [true, false])
       if (
         (await logs(aside, [guid], { previous, lines: 10, prefix: true }).catch(() => undefined)) ===

@@ -1,4 +1,4 @@
-/** Two stacks against an API in memory: the second names a middleware and an entry point of the first. */
+/** Deploys two stacks to an in-memory API. The second uses a middleware and an entry point from the first. */
 import { expect, test } from 'vitest';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -35,7 +35,7 @@ const shop = `services:
         traefik.tcp.services.db.loadbalancer.server.port: 99
 `;
 
-test('a stack finds what the stack of Traefik defines', async () => {
+test('a stack can use middlewares and entry points from the Traefik stack', async () => {
   await fixture.seed({ cells: [knowingCell('c-1')] });
   expect(await up('shop --plan', shop)).toMatchObject({
     code: 2,
@@ -50,7 +50,7 @@ test('a stack finds what the stack of Traefik defines', async () => {
   expect(first.said + said).not.toContain('0123456789');
 });
 
-test('--check shows the routes that the labels become, and none of a refused file', async () => {
+test('--check shows the routes generated from labels, unless the file is rejected', async () => {
   const { code, said } = await up('--check', proxy + shop.replace('services:\n', ''));
   expect(code).toBe(0);
   expect(said).toMatch(/^shop.test\/admin\* routes to \w+_web:80; basic auth for ann$/m);

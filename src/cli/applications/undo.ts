@@ -1,4 +1,4 @@
-/** `skep rollback --data` of an application: its volumes return to the snapshots from before the updates. */
+/** `skep rollback --data` for an application: restores its volumes from their pre-update snapshots. */
 import type { ApplicationPlan, ApplicationView } from '../../api/applications/application-shapes.ts';
 import type { UndoPlan } from '../../api/volumes/undo-routes.ts';
 import { undoLines } from '../../api/volumes/undo-text.ts';
@@ -17,7 +17,7 @@ const returned = ({ volumes }: UndoPlan) =>
   volumes.flatMap(({ name, snapshot }) => (snapshot ? [{ name, at: snapshot.at }] : []));
 const timeOf = (undo: UndoPlan): number => Math.min(...returned(undo).map(({ at }) => at));
 
-/** Throws when no data could return. */
+/** Throws if no volume can be rolled back. */
 export async function prepareDataRollback(
   cli: Cli,
   view: ApplicationView,
@@ -72,7 +72,7 @@ export async function prepareDataRollback(
   };
 }
 
-/** Each service comes before those that it depends on, so that none writes to data that has returned. */
+/** Uses reverse dependency order, so that no service writes to data that has already been rolled back. */
 async function undosOf(
   cli: Cli,
   { name, services }: ApplicationView,
@@ -83,7 +83,7 @@ async function undosOf(
   for (const { name: service, guid, volumes } of services.toReversed()) {
     const to = ran?.definitions.find((one) => one.service === service)?.number;
     const createdAt = lrps.find(({ desired }) => desired.guid === guid)?.desired.createdAt ?? Infinity;
-    // An LRP that was created again counts its definitions anew.
+    // A recreated LRP restarts its definition numbering.
     if (ran === undefined || to === undefined || volumes.length === 0 || createdAt > ran.at) continue;
     try {
       const undo = await cli.client.call(
@@ -100,7 +100,7 @@ async function undosOf(
         throw error;
     }
   }
-  // A volume that two services share returns to the earlier snapshot.
+  // A volume shared by two services is rolled back to the earlier snapshot.
   const shares = (a: UndoPlan, b: UndoPlan): boolean =>
     returned(a).some(({ name: one }) => returned(b).some((other) => other.name === one));
   const byTime = found.toSorted((a, b) => timeOf(a) - timeOf(b));

@@ -1,4 +1,4 @@
-/** `skep up` and its neighbours against an API in memory. No leader applies anything, so they only plan and ask. */
+/** Tests `skep up` and related commands against an in-memory API. There is no leader, so deployments never progress. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ async function up(flags: string, text = file, env = {}) {
   return { code: await run.code, out: run.out.text, err: run.err.text };
 }
 
-test('--plan ends with 11 and changes nothing, and without a terminal it needs --yes', async () => {
+test('--plan exits with 11 and changes nothing, and deploying without a terminal requires --yes', async () => {
   const plan = await up('--plan -o json');
   expect(plan.code).toBe(11);
   expect(JSON.parse(plan.out)).toMatchObject({
@@ -42,7 +42,7 @@ test('--plan ends with 11 and changes nothing, and without a terminal it needs -
   ]);
 });
 
-test('the plan says once that undeclared ports are closed, and that changes no status', async () => {
+test('notes once that undeclared ports are closed, without affecting the exit status', async () => {
   const text = 'services: { web: { image: "web:1" }, db: { image: "db:1" } }';
   const line = /Skep blocks traffic between services on undeclared ports/g;
   expect((await up('--plan', text)).out.match(line)).toHaveLength(1);
@@ -62,7 +62,7 @@ test('the plan and --check end with the lines for agent.yaml, until a cell has t
   expect((await up('--plan')).out).not.toContain('Skep restarts');
 });
 
-test('after the time is over or Ctrl-C, it says that the cluster goes on', async () => {
+test('reports that the deployment continues after a timeout or Ctrl-C', async () => {
   expect(await up('--yes --timeout 1s')).toMatchObject({
     code: 6,
     err: expect.stringMatching(/web +waiting.*the deployment of shop continues.*: skep apps shop/s),
@@ -77,12 +77,12 @@ test('after the time is over or Ctrl-C, it says that the cluster goes on', async
   ]);
 });
 
-test('the plan says that restart: "no" does not outlast its host', async () => {
+test('the plan notes that restart: "no" does not apply after a host failure or reboot', async () => {
   const { out } = await up('--plan', 'services: { mail: { image: a, restart: "no" } }');
   expect(out).toContain('if its host fails or reboots. To run it at most once:');
 });
 
-test('a name of an application and of an LRP needs --app or --lrp', async () => {
+test('a name matching both an application and an LRP requires --app or --lrp', async () => {
   expect((await up('--yes -d --message first')).code).toBe(0);
   expect((await fixture.skep(['history', 'shop'])).out).toMatch(/1 +deploying .*first +web added/);
   await fixture.seed({ desired: [buildDesired({ guid: 'shop' })] });
@@ -98,7 +98,7 @@ test('a name of an application and of an LRP needs --app or --lrp', async () => 
   });
 });
 
-test('a file in the place of the name is refused, so that no second application begins', async () => {
+test('rejects a file name as the application name, and suggests -f', async () => {
   expect(await fixture.skep(['up', 'stack.yml', '--yes'])).toMatchObject({
     code: 2,
     err: expect.stringContaining('skep up -f stack.yml'),
@@ -111,14 +111,14 @@ test('services may have dots, capitals and underscores in their names', async ()
   expect([code, out]).toEqual([11, expect.stringMatching(/"shop_my_DB".*"shop_Web-App"/s)]);
 });
 
-test('a service that names the image of a build gets what was built', async () => {
+test('a service that references a built image uses the build result', async () => {
   const build = '{ context: /nowhere, dockerfile_inline: FROM scratch }';
   const text = `services: { web: { build: ${build}, image: app }, worker: { image: "app:latest" }, db: { image: db } }`;
   const [web, ...others] = (await up('--plan', text)).out.match(/(?<=image: ).*/g) ?? [];
   expect([web, others]).toEqual([expect.stringMatching(/^app:built-[a-f\d]{16}$/), [web, 'db']]);
 });
 
-test('it does not end well when somebody forgets the application meanwhile', async () => {
+test('fails if another command removes the application during the deployment', async () => {
   const run = fixture.start(['up', '-f', '-', 'shop', '--yes']);
   run.stdin.type(file);
   run.stdin.type(undefined);
@@ -143,11 +143,11 @@ test.each([
   ['x-a:\n  cron: */5 * * * *', /"\*" starts an alias.*in quotes/],
   ['x-a:\n  cron: * * * * *', /"\*" starts an alias.*in quotes/],
   ['volumes: {v: {x-skep: {standby: {everyMs: 5m}}}}', /standby.everyMs: It must be a number/],
-])('the refusal of %j names its cause', async (text, cause) => {
+])('explains why %j is rejected', async (text, cause) => {
   expect((await up('--check', `services: {a: {image: a, volumes: ["v:/v"]}}\n${text}`)).err).toMatch(cause);
 });
 
-test('a network that nobody has is refused with its line, and the hint is a way out', async () => {
+test('rejects an unknown external network at its line, and the suggested fix works', async () => {
   const stack =
     'services:\n  web: {image: "web:1", networks: [front]}\nnetworks:\n  front: {external: true, name: public}\n';
   const { code, err } = await up('--yes', stack);
@@ -160,13 +160,13 @@ test('a network that nobody has is refused with its line, and the hint is a way 
   expect((await up('--plan', stack)).code).toBe(11);
 });
 
-test('--empty takes the key of the file', async () => {
+test("--empty accepts a volume's key or name", async () => {
   const text = 'services: {db: {image: "db:1"}}\nvolumes: {x: {name: pg}}';
   for (const name of ['x', 'pg']) expect((await up(`--plan --empty ${name}`, text)).code).toBe(11);
   expect((await up('--plan --empty nope', text)).err).toContain('shop has no volume nope');
 });
 
-describe('names of services', () => {
+describe('service names', () => {
   const text = `name: shop
 services:
   db: {image: "db:\${TAG:-1}"}
@@ -205,7 +205,7 @@ services:
     expect(await planned('web')).toBe(`web: ${all}`);
   });
 
-  test('a mistake in the named service makes no second application', async () => {
+  test('an error in the named service does not create a second application', async () => {
     await skep('up --yes -d', '1');
     expect(await skep('up --plan broken')).toMatchObject({
       code: 2,
@@ -218,7 +218,7 @@ services:
     expect((await skep('up my.worker --yes -d')).err).toContain('requires docker');
   });
 
-  test('a service stays when its profile is off', async () => {
+  test('keeps a service whose profile is disabled', async () => {
     await skep('up --profile tools --yes -d', '1');
     await fixture.seed({ desired: [buildDesired({ guid: 'shop_tool', domain: 'shop' })] });
     const { out, err } = await skep('up --plan');
@@ -227,7 +227,7 @@ services:
   });
 });
 
-test('down names the schedules that go with it, and those that will fail', async () => {
+test('down lists the schedules that it removes and those that will fail', async () => {
   await up('--yes -d');
   const schedule = (name: string, service: string, more = {}) => {
     const job = { kind: 'in', service, args: ['dump'] };

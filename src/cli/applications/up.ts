@@ -1,4 +1,4 @@
-/** `skep up`: runs what Compose files describe. */
+/** `skep up`: deploys an application from Compose files. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -22,7 +22,7 @@ interface Flags extends UpFlags, Omit<FileOptions, 'input'> {
   readonly removeOrphans?: boolean;
 }
 
-/** Compose needs these for what Skep does anyway. */
+/** Compose flags for behaviour that is already Skep's default. */
 const composeFlags = ['--build', '--wait', '--remove-orphans', '--quiet-pull'];
 
 const manual = `

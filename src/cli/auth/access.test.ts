@@ -1,10 +1,10 @@
-/** The verbs about access, against a server with TLS: users, contexts, tokens, certificates, audit. */
+/** Tests the access commands against a TLS server: users, contexts, tokens, certificates and audit. */
 import { expect, test, vi } from 'vitest';
 import { type AccessCluster, accessCluster, contextsIn } from '../../../test/kit/access-cluster.ts';
 import { because, noRoot } from '../../../test/kit/skips.ts';
 import { addressOf } from '../cli.ts';
 
-/** A viewer with the context a, which is chosen, and an operator with b. */
+/** Adds a viewer with context a, which is the current one, and an operator with context b. */
 async function aliceAndBob(): Promise<AccessCluster> {
   const cluster = await accessCluster();
   const { skep } = cluster;
@@ -18,15 +18,18 @@ async function aliceAndBob(): Promise<AccessCluster> {
   return cluster;
 }
 
-test.skipIf(because(noRoot))('a user is added, takes the file, and is who the certificate says', async () => {
-  const { skep, current } = await aliceAndBob();
-  expect(current()).toBe('a');
-  expect(await skep(['ps'])).toMatchObject({ code: 0 });
-  expect(await skep(['token', 'ls'])).toMatchObject({
-    code: 8,
-    err: expect.stringContaining('alice (viewer) is not allowed to'),
-  });
-});
+test.skipIf(because(noRoot))(
+  'a new user imports the context file and is identified by its certificate',
+  async () => {
+    const { skep, current } = await aliceAndBob();
+    expect(current()).toBe('a');
+    expect(await skep(['ps'])).toMatchObject({ code: 0 });
+    expect(await skep(['token', 'ls'])).toMatchObject({
+      code: 8,
+      err: expect.stringContaining('alice (viewer) is not allowed to'),
+    });
+  },
+);
 
 test.skipIf(because(noRoot))('a viewer is not asked to confirm the removal of volume data', async () => {
   const { skep } = await aliceAndBob();
@@ -36,7 +39,7 @@ test.skipIf(because(noRoot))('a viewer is not asked to confirm the removal of vo
   });
 });
 
-test.skipIf(because(noRoot))('a user whose file cannot be written does not stay', async () => {
+test.skipIf(because(noRoot))('revokes a new user if the context file cannot be written', async () => {
   const { skep, written } = await accessCluster();
   const add = () => skep(['user', 'add', 'carl', '--role', 'admin', '--file', '/nope/carl.json'], true);
   vi.spyOn(written as Map<string, string>, 'set').mockImplementationOnce(() => {
@@ -50,18 +53,21 @@ test.skipIf(because(noRoot))('a user whose file cannot be written does not stay'
   expect(await add()).toMatchObject({ code: 0 });
 });
 
-test.skipIf(because(noRoot))('the flag wins over the variable, and that over what was chosen', async () => {
-  const { skep } = await aliceAndBob();
-  const whose = async (args: readonly string[], env = {}): Promise<string> =>
-    (/skep: (\w+) \(/.exec((await skep([...args, 'token', 'ls'], false, env)).err) ?? [])[1] ?? '';
-  expect(await whose([])).toBe('alice');
-  expect(await whose([], { SKEP_CONTEXT: 'b' })).toBe('bob');
-  expect(await whose(['--context', 'a'], { SKEP_CONTEXT: 'b' })).toBe('alice');
-  expect(await skep(['--context', 'c', 'ps'])).toMatchObject({
-    code: 3,
-    err: expect.stringContaining('contexts: a, b'),
-  });
-});
+test.skipIf(because(noRoot))(
+  '--context overrides SKEP_CONTEXT, which overrides the current context',
+  async () => {
+    const { skep } = await aliceAndBob();
+    const whose = async (args: readonly string[], env = {}): Promise<string> =>
+      (/skep: (\w+) \(/.exec((await skep([...args, 'token', 'ls'], false, env)).err) ?? [])[1] ?? '';
+    expect(await whose([])).toBe('alice');
+    expect(await whose([], { SKEP_CONTEXT: 'b' })).toBe('bob');
+    expect(await whose(['--context', 'a'], { SKEP_CONTEXT: 'b' })).toBe('alice');
+    expect(await skep(['--context', 'c', 'ps'])).toMatchObject({
+      code: 3,
+      err: expect.stringContaining('contexts: a, b'),
+    });
+  },
+);
 
 test.skipIf(because(noRoot))(
   'contexts are listed, shown without their key, renamed and removed',
@@ -84,7 +90,7 @@ test.skipIf(because(noRoot))(
 );
 
 test.skipIf(because(noRoot))(
-  'tokens and certificates are listed and revoked, and audit tells who did it',
+  'lists and revokes tokens and certificates, and audit shows who did it',
   async () => {
     const { skep } = await aliceAndBob();
     const made = await skep(['token', 'create', '--role', 'cell', '--uses', '3', '--print-join'], true);
@@ -108,7 +114,7 @@ test.skipIf(because(noRoot))(
   },
 );
 
-test('an address of the chosen context is spoken to with its certificate, others without', async () => {
+test("uses the current context's certificate only for its own addresses", async () => {
   const context = {
     v: 1,
     user: 'u',

@@ -61,14 +61,14 @@ function listCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-/** When a certificate renews itself: after two thirds of its life, unless the user's access has a fixed end. */
+/** Certificates renew after two thirds of their lifetime, unless the user's access has a fixed expiry. */
 function renewsText({ renewsAt, isReplaced, revokedAt }: CertificateView, now: number): string {
   if (revokedAt !== undefined || renewsAt === undefined) return '-';
   if (isReplaced) return 'replaced';
   return renewsAt <= now ? 'due' : `in ${formatDuration(renewsAt - now)}`;
 }
 
-/** Every server has a copy of the store, which holds the keys that sign. */
+/** Every server has a copy of the store, which contains the signing keys. */
 const heldKeys = (server: string): string =>
   `${server} is no longer a server, but it had access to the CA keys. If the keys may have been compromised, rotate them now: skep cert rotate-ca start`;
 

@@ -1,4 +1,4 @@
-/** `skep ctx`: the clusters that this person can reach, each under a name of their choice. */
+/** `skep ctx`: manages named contexts for the clusters that the user can access. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, hostAndPort, printData, printListing, runCli } from '../cli.ts';
@@ -77,7 +77,7 @@ async function list(cli: Cli): Promise<void> {
   });
 }
 
-/** Contexts of older releases do not hold the end. */
+/** Contexts from older releases do not record their expiry. */
 function endText({ endsAt, renews }: { endsAt: number | undefined; renews: boolean }, now: number): string {
   if (endsAt === undefined) return '-';
   if (endsAt <= now) return 'expired';
@@ -236,7 +236,7 @@ function showCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-/** Contexts are files, so these commands ask no cluster. A broken context must not stop them. */
+/** Contexts are local files, so these commands need no cluster and must work even with a broken context. */
 function offline(host: Host, command: Command, work: (cli: Cli) => Promise<void> | void): Promise<void> {
   return runCli(
     host,

@@ -1,4 +1,4 @@
-/** The commands around a user for one application, against a server with TLS. */
+/** Tests application-scoped users against a TLS server. */
 import { expect, test } from 'vitest';
 import { accessCluster } from '../../../test/kit/access-cluster.ts';
 import { because, noRoot } from '../../../test/kit/skips.ts';
@@ -13,7 +13,7 @@ async function withUser() {
 }
 
 test.skipIf(because(noRoot))(
-  'a grant names the wrong flag, and an application that is not known',
+  'grant reports an invalid flag and warns about an unknown application',
   async () => {
     const { skep } = await withUser();
     const grant = (name: string, port: string) => skep(['user', 'grant', name, '--port', port], true);
@@ -32,7 +32,7 @@ test.skipIf(because(noRoot))(
   },
 );
 
-test.skipIf(because(noRoot))('the terminal UI ends at once for such a user', async () => {
+test.skipIf(because(noRoot))('the terminal UI exits immediately for an application-scoped user', async () => {
   const { skep, env } = await withUser();
   for (const words of [['ui'], ['ui', '--plain']])
     expect(await skep(words, false, env)).toMatchObject({
@@ -41,12 +41,15 @@ test.skipIf(because(noRoot))('the terminal UI ends at once for such a user', asy
     });
 });
 
-test.skipIf(because(noRoot))('the doctor refuses such a user, and blames no agent', async () => {
-  const { skep, env } = await withUser();
-  expect(await skep(['doctor'], false, env)).toMatchObject({ code: 8, out: '' });
-});
+test.skipIf(because(noRoot))(
+  'doctor rejects an application-scoped user without blaming the agent',
+  async () => {
+    const { skep, env } = await withUser();
+    expect(await skep(['doctor'], false, env)).toMatchObject({ code: 8, out: '' });
+  },
+);
 
-test.skipIf(because(noRoot))('a refusal names the smallest user that would do', async () => {
+test.skipIf(because(noRoot))('a permission error suggests the least privilege needed', async () => {
   const { skep, env } = await withUser();
   expect((await skep(['export', 'shpo'], false, env)).err).toContain('other applications');
   const { out } = await skep(['user', 'add', 'eye', '--app', 'shop', '--role', 'viewer'], true);

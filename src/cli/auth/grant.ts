@@ -1,4 +1,4 @@
-/** `skep user grant`: what the users of one application may use beyond its own things. */
+/** `skep user grant`: gives an application's users access to resources outside it. */
 
 import { grantFlags, grantKinds } from '../../api/auth/grant-flags.ts';
 import { didYouMean } from '../../base/core/words.ts';
@@ -24,9 +24,9 @@ const optionOf = (kind: keyof GrantLists): Option => {
   return new Option(`--${flag} <${value}>`, help).argParser((text, all?: string[]) => [...(all ?? []), text]);
 };
 
-/** Grants may come before the application, so a name that nothing has yet is no error. */
+/** Grants can be added before the application exists, so an unknown name is not an error. */
 async function warnOfUnknown(cli: Cli, name: string): Promise<void> {
-  // The grant is stored by now. And a cluster without TLS refuses to list users.
+  // Ignore failures: the grant is already saved, and a cluster without TLS cannot list users.
   const lists = await Promise.allSettled([
     cli.client.call('listApplications', {}, cli).then(({ rows }) => rows.map((one) => one.name)),
     cli.client.call('listFollows', {}, cli).then(({ rows }) => rows.map((one) => one.name)),

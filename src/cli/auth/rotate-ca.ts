@@ -1,6 +1,4 @@
-/**
- * `skep cert rotate-ca`: replaces the CAs of the cluster in steps, so that no host in good order is refused.
- */
+/** `skep cert rotate-ca`: rotates the cluster's CAs in stages, so that no healthy host is locked out. */
 
 import type { Rotation } from '../../api/auth/auth-shapes.ts';
 import { someOf } from '../../base/core/text.ts';
@@ -97,7 +95,7 @@ function finishCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-/** The cluster does not wait for users: nobody knows whether they will ever come. */
+/** Rotation does not wait for users, since they may never connect again. */
 async function warnUsers({ client, signal, warn }: Cli): Promise<void> {
   const { users } = await client.call('getRotation', {}, { signal });
   if (users.length === 0) return;

@@ -1,4 +1,4 @@
-/** `skep token`: makes, lists and revokes the tokens that let new hosts join. */
+/** `skep token`: creates, lists and revokes join tokens. */
 
 import { plural } from '../../base/core/text.ts';
 import { type TokenRole, tokenRoles } from '../../model/auth.ts';
@@ -72,7 +72,7 @@ async function create(cli: Cli, flags: CreateFlags): Promise<number> {
     `${plural(flags.uses, flags.role === 'cell' ? 'host' : flags.role)} can join with this token in the next ${formatDuration(flags.ttl)}. Keep it secret.`,
   );
   if (flags.printJoin === true) {
-    // A shell would take the brackets of an IPv6 address for a pattern.
+    // Quote IPv6 addresses, or the shell would treat the brackets as a glob.
     const servers = made.servers.map((server) => (server.startsWith('[') ? `'${server}'` : server)).join(' ');
     const only = flags.role === 'cell' ? ' --server=auto' : '';
     cli.note('On the new host, save the token as ./token (chmod 600), then run:');

@@ -1,4 +1,4 @@
-/** `skep user`: adds, lists and revokes people, each with a certificate of their own. */
+/** `skep user`: adds, lists and revokes users, each with their own certificate. */
 
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type UserRole, userRoles } from '../../model/identity.ts';
@@ -131,7 +131,7 @@ async function add(cli: Cli, name: string, flags: AddFlags): Promise<undefined> 
   return undefined;
 }
 
-/** The file has the only copy of the key. Skep revokes a user who has no file, so that the name is free again. */
+/** The file holds the only copy of the key. If it cannot be written, revoke the user to free the name. */
 async function saveOrRevoke({ client, io, signal }: Cli, file: string, context: Context): Promise<void> {
   const name = context.user;
   try {

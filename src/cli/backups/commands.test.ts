@@ -1,4 +1,4 @@
-/** What the commands do with the backups of the cluster, against the real handlers. */
+/** Tests the cluster backup commands against the real API handlers. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { startApiServer } from '../../../test/kit/api-server.ts';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
@@ -72,7 +72,7 @@ test('`status` names the volumes without a backup', async () => {
   );
 });
 
-test('--off and --on of a volume', async () => {
+test('--off and --on exclude and include a volume', async () => {
   const { off, skep } = await cluster();
   expect([await skep('volume backup-config shop/data --off').code, off()]).toEqual([0, ['data']]);
   expect([await skep('volume backup shop/data --on').code, off()]).toEqual([0, []]);

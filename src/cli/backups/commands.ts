@@ -1,4 +1,4 @@
-/** `skep backup now`, `show` and `off`: the backups of the whole cluster. */
+/** `skep backup now`, `show` and `off`: cluster backups. */
 
 import type { ClusterBackupRow, ClusterBackupView } from '../../api/backups/cluster-backup-routes.ts';
 import { remediesFor } from '../../api/backups/damage.ts';
@@ -72,7 +72,7 @@ function followRun(
 
 /** Returns the exit status. */
 export async function backUpNow(cli: Cli, { check, detach }: NowFlags): Promise<number> {
-  // A run that has begun may lack the last writes.
+  // A backup already in progress may miss the latest writes.
   const before = await followRun(cli, (backup) => backup?.run === undefined);
   const { runId } = await cli.client.call('startClusterBackup', { body: { check } }, { signal: cli.signal });
   if (detach) {
@@ -80,7 +80,7 @@ export async function backUpNow(cli: Cli, { check, detach }: NowFlags): Promise<
     if (isData(cli)) await printData(cli, await view(cli));
     return exitCodes.done;
   }
-  // Another server may answer, and may not know the run yet.
+  // The response may come from another server that has not seen the run yet.
   const isAsBefore = (backup: ClusterBackup): boolean =>
     backup.since === before.backup?.since && backup.ended?.id === before.backup.ended?.id;
   const after = await followRun(
@@ -93,7 +93,7 @@ export async function backUpNow(cli: Cli, { check, detach }: NowFlags): Promise<
   throw new SkepError('Cancelled', 'the backup was cancelled because the target changed');
 }
 
-/** They belong to each volume's own result, which a cluster backup does not show. */
+/** Warnings are stored with each volume's result, not with the cluster backup. */
 async function printVolumeWarnings({ client, signal, warn }: Cli): Promise<void> {
   const { rows } = await client.call('listVolumes', { query: {} }, { signal });
   for (const { text, backup } of rows)

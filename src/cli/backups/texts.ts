@@ -1,4 +1,4 @@
-/** What the commands about the backups of the cluster print. All of it is escaped by the caller. */
+/** Output of the cluster backup commands. The caller escapes it. */
 
 import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
 import { keepText, proposalCommand } from '../../api/volumes/backup-text.ts';
@@ -55,7 +55,7 @@ export interface LoginFiles {
   readonly hostKey?: string | undefined;
 }
 
-/** All that somebody needs who has lost every host and this machine. */
+/** Lists everything needed to recover after losing all hosts and this machine. */
 export function recoverySheet(
   target: string,
   { sshKey = 'KEY', hostKey = 'HOST_KEY' }: LoginFiles,

@@ -1,4 +1,4 @@
-/** `skep settings` and `skep brain`: the settings of the cluster, and the confirmation that cells are lost. */
+/** `skep settings` and `skep brain`: manages cluster settings, and confirms that cells are lost. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';

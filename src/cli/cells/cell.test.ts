@@ -1,4 +1,4 @@
-/** `skep cell` and `skep brain` in-process against an API whose brain is the test. */
+/** Runs `skep cell` and `skep brain` in-process, with the test acting as the brain. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildDrained } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -16,7 +16,7 @@ const web = 'web' as ProcessGuid;
 const onA = (presence: 'ORDINARY' | 'EVACUATING') =>
   buildActual({ state: 'RUNNING', cellId: 'a', routable: true, presence });
 
-test('a shell on a cell that is not there: that is said, not what this terminal lacks', async () => {
+test('shell reports an unknown cell before a missing terminal', async () => {
   expect(await skep(['cell', 'shell', 'nope'])).toMatchObject({
     code: 3,
     err: expect.stringMatching(/^skep: host "nope" not found/),
@@ -30,7 +30,7 @@ describe('a lost cell', () => {
   const roster = { v: 1, cells: { a: { zone: 'z1' }, gone: { zone: 'z2', lostAt, settled: true } } } as const;
   beforeEach(() => seed({ cells, roster }));
 
-  test('is a problem and a row until it is forgotten', async () => {
+  test('is listed and reported as a problem until it is forgotten', async () => {
     expect((await skep(['status'])).out).toMatch(
       /PROBLEM +1 host is down: gone for 12 min\n +Try: power it on.*\n +or: remove the host .*: skep host forget gone/,
     );
@@ -45,7 +45,7 @@ describe('a lost cell', () => {
     expect((await skep(['events'])).out).toMatch(/cell\.forgotten +gone/);
   });
 
-  test('is not forgotten while it is there, or while something is left to replace', async () => {
+  test('cannot be forgotten while connected, or before its workloads are replaced', async () => {
     expect(await skep(['cell', 'forget', 'a'])).toMatchObject({
       code: 4,
       err: expect.stringMatching(/cannot forget host a while it is connected\n.*skep host drain a/),
@@ -59,7 +59,7 @@ describe('a lost cell', () => {
   });
 });
 
-test('a drained cell that is off stays listed, with the reason, and nobody is told to forget it', async () => {
+test('lists an offline drained cell with its reason, without suggesting to forget it', async () => {
   const drained = { by: 'root', reason: 'kernel update' };
   await seed({ cells: [], specs: [buildDrained('h3', drained)] });
   expect((await skep(['cell', 'ls'])).out).toMatch(/^h3 +drained, off .*by root: kernel update/m);
@@ -68,7 +68,7 @@ test('a drained cell that is off stays listed, with the reason, and nobody is to
   expect(status).not.toMatch(/forget|lost|away/);
 });
 
-test('after a restore, a cell that has not spoken is not ready, and its instances are not running', async () => {
+test('after a restore, shows a cell that has not reconnected as not seen, and its instances as suspect', async () => {
   const at = Date.now() - 5_000;
   const roster = {
     v: 1,
@@ -112,7 +112,7 @@ describe('usage', () => {
     [['brain', 'settings', 'maxStartin=3'], 2, 'did you mean "maxStarting"'],
     [['brain', 'settings', 'maxStarting=lots'], 2, 'maxStarting: "lots" is not a non-negative number'],
     [['brain', 'settings', 'preemption=1'], 2, 'is not true or false'],
-  ])('%j is refused with status %d', async (args, code, message) => {
+  ])('rejects %j with status %d', async (args, code, message) => {
     const run = await skep(args);
     expect(run.err).toContain(message);
     expect(run.code).toBe(code);
@@ -120,14 +120,14 @@ describe('usage', () => {
 });
 
 describe('cordon', () => {
-  test('is shown by cells with who and why, and taken back', async () => {
+  test('is listed with its author and reason until uncordoned', async () => {
     expect((await skep(['cell', 'cordon', 'a', '--reason', 'noises'])).code).toBe(0);
     const { out } = await skep(['cells']);
     expect(out).toMatch(/^a +cordoned .* by uid \d+.*: noises$/m);
     expect((await skep(['cell', 'uncordon', 'a'])).code).toBe(0);
     expect((await skep(['cell', 'ls'])).out).toMatch(/^a +ready /m);
   });
-  test('of several: one that is refused does not keep the others', async () => {
+  test('cordons the other cells if one is rejected', async () => {
     const run = await skep(['cell', 'cordon', 'a', 'nope']);
     expect(run.err).toContain('nope: host "nope" not found');
     expect([run.code, specOf('a')?.cordon !== undefined]).toEqual([9, true]);
@@ -135,7 +135,7 @@ describe('cordon', () => {
 });
 
 describe('drain', () => {
-  test('[diego 253] shows each step of an instance, ends when nothing is left, with what moved', async () => {
+  test("[diego 253] shows each instance's progress, and ends with a summary once the cell is empty", async () => {
     await seed({ desired: [buildDesired()], actual: [onA('ORDINARY')] });
     const run = start(['cell', 'drain', 'a', '--reason', 'disk', '--deadline', '10m']);
     await eventually(() =>
@@ -151,7 +151,7 @@ describe('drain', () => {
     expect(run.err.text).toContain('web/0 has moved to b\na is drained: 1 instance moved.\n');
   });
 
-  test('Ctrl-C stops the watching only and says how to come back; --monitor does, from any terminal', async () => {
+  test('Ctrl-C only stops watching, and --monitor resumes from any terminal', async () => {
     await seed({ desired: [buildDesired()], actual: [onA('ORDINARY')] });
     const run = start(['cell', 'drain', 'a']);
     await eventually(() => expect(run.err.text).toContain('web/0'));
@@ -166,7 +166,7 @@ describe('drain', () => {
     expect(again.err.text).toContain('The drain of a was cancelled');
   });
 
-  test('of cells that nothing takes over from is refused once, with one reason for all that has it', async () => {
+  test('rejects a drain whose instances fit nowhere else, giving the shared reason once', async () => {
     const on = (index: number) => buildActual({ index, state: 'RUNNING', cellId: 'a', routable: true });
     await seed({ desired: [buildDesired({ instances: 2 })], actual: [on(0), on(1)] });
     const { code, err } = await skep(['cell', 'drain', 'a', 'b']);
@@ -175,20 +175,20 @@ describe('drain', () => {
     expect(err).toMatch(/2 instances on a, b cannot be scheduled elsewhere: web\/0, web\/1 \(found no/);
   });
 
-  test('a few at a time is asked for with --max-parallel, which must be a whole number', async () => {
+  test('--max-parallel limits concurrency and must be an integer', async () => {
     const run = await skep(['cell', 'drain', 'a', '--max-parallel', '2', '--detach']);
     expect([run.code, specOf('a')?.drain?.maxParallel]).toEqual([0, 2]);
     expect(await skep(['cell', 'drain', 'a', '--max-parallel', 'many'])).toMatchObject({ code: 2 });
   });
 
-  test('of a zone means its cells; detached it does not wait', async () => {
+  test("--zone drains the zone's cells, and --detach does not wait", async () => {
     const run = await skep(['cell', 'drain', '--zone', 'z1', '--no-deadline', '--detach']);
     expect(run).toMatchObject({ code: 0, err: expect.stringContaining('skep host drain --watch a') });
     expect([specOf('a')?.drain?.deadlineAt, specOf('b')]).toEqual([undefined, undefined]);
     expect((await skep(['cells'])).out).toMatch(/^a +drained /m);
   });
 
-  test('on a terminal rows are drawn anew', async () => {
+  test('redraws rows in place on a terminal', async () => {
     await seed({ desired: [buildDesired()], actual: [onA('ORDINARY')] });
     const run = start(['cell', 'drain', 'a'], { terminal: true });
     await eventually(() => expect(run.err.text).toContain('a: 1 instance and 0 tasks left, 1 waiting'));
@@ -197,13 +197,13 @@ describe('drain', () => {
     expect(run.err.text).toContain('\u001b[2A\u001b[J');
   });
 
-  test('as data: what is left, and nothing else on standard output', async () => {
+  test('-o json prints only the drain status to standard output', async () => {
     const { out } = await skep(['cell', 'drain', 'a', '-o', 'json']);
     expect(JSON.parse(out)).toMatchObject([{ cellId: 'a', done: true }]);
   });
 });
 
-test('show tells how a drain goes on a few at a time, and what each container costs the cell', async () => {
+test('show prints the pace of a drain and the per-container overhead', async () => {
   await seed({
     desired: [buildDesired({ memoryMb: 100 })],
     actual: [onA('ORDINARY')],
@@ -217,7 +217,7 @@ test('show tells how a drain goes on a few at a time, and what each container co
   expect(out).toContain('  web/0 is queued');
 });
 
-test('show tells what operators want of a cell and what it holds', async () => {
+test("show prints a cell's drain status and remaining workloads", async () => {
   await seed({ desired: [buildDesired()], actual: [onA('ORDINARY')] });
   await skep(['cell', 'drain', 'a', '--reason', 'disk', '--detach']);
   const { out } = await skep(['cell', 'show', 'a']);
@@ -229,7 +229,7 @@ test('show tells what operators want of a cell and what it holds', async () => {
 });
 
 describe('brain', () => {
-  test('skep settings and its first name, skep settings, are one command', async () => {
+  test('skep brain settings is an alias of skep settings', async () => {
     expect((await skep(['settings', 'maxStarting=7'])).out).toMatch(/^maxStarting +7$/m);
     expect((await skep(['brain', 'settings', 'maxStartingPerCell=3'])).out).toMatch(/^maxStarting +7$/m);
     const { out } = await skep(['settings', '-o', 'json']);
@@ -237,7 +237,7 @@ describe('brain', () => {
     expect((await skep(['brain', 'settings', '-o', 'json'])).out).toBe(out);
   });
 
-  test('settings are shown, changed by name, and told in the journal', async () => {
+  test('shows settings, changes them by name, and records the change as an event', async () => {
     expect((await skep(['brain', 'settings', 'maxStarting=20', 'preemption=true'])).out).toMatch(
       /^maxStarting +20$/m,
     );
@@ -248,7 +248,7 @@ describe('brain', () => {
     });
     expect((await skep(['events'])).out).toContain('set maxStarting to 20, preemption to true');
   });
-  test('confirm-loss opens the storm guard for a while', async () => {
+  test('confirm-loss temporarily overrides the storm guard', async () => {
     const run = await skep(['brain', 'confirm-loss', '--for', '1h']);
     expect(run).toMatchObject({ code: 0, err: expect.stringContaining('lost in the next 1h') });
     expect(fixture.api.replica.state.settings?.value.stormConfirmedUntil).toBeGreaterThan(0);

@@ -1,4 +1,4 @@
-/** `skep cell`: shows hosts that run containers, and takes them out of service and back. */
+/** `skep cell`: shows hosts that run containers, and manages their availability. */
 import { Command } from '../command.ts';
 import type { Host } from '../io.ts';
 import { cellListCommand } from './cells.ts';

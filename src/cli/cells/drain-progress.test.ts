@@ -32,9 +32,9 @@ test.each([
   [row(0, 'crashed', { why: 'exit 1' }), 'the replacement for web/0 crashed: exit 1'],
   [row(0, 'healthy', { to: 'b' }), 'web/0 is healthy on b'],
   [row(0, 'stopping', { why: 'its replacement runs on b' }), expect.stringContaining('runs on b')],
-])('a row: %j', (given, said) => expect(rowLine(given)).toEqual(said));
+])('formats row %j', (given, said) => expect(rowLine(given)).toEqual(said));
 
-test('the summary counts, and names the deadline that is still to come', () => {
+test('the summary shows counts and any upcoming deadline', () => {
   const spec = buildDrained('a', { deadlineAt: 61_000 });
   const seen = view([row(0, 'waiting'), row(1, 'starting')], { spec });
   expect(drainSummary(seen, 1_000)).toBe(
@@ -45,15 +45,15 @@ test('the summary counts, and names the deadline that is still to come', () => {
   );
 });
 
-test('the summary of a drain whose beginning is known has a bar, and how long it still takes at this pace', () => {
+test('the summary shows a progress bar and time estimate if the initial count is known', () => {
   const seen = view([row(3, 'queued')], { instances: 4, remainingMs: 40_000 });
   expect(drainSummary(seen, 1_000)).toBe(
     'a: [###############-----] 3 of 4 drained, 1 instance and 0 tasks left, 1 queued, about 40s to go',
   );
 });
 
-describe('from look to look', () => {
-  test('only what changed is told, and what has gone with where it runs now', () => {
+describe('between polls', () => {
+  test('reports only changes, including where instances moved', () => {
     const reporter = new DrainReporter('a');
     expect(reporter.lines(view([row(0, 'waiting'), row(1, 'starting', { to: 'b' })]))).toHaveLength(2);
     expect(reporter.lines(view([row(0, 'starting', { to: 'c' }), row(1, 'starting', { to: 'b' })]))).toEqual([
@@ -66,7 +66,7 @@ describe('from look to look', () => {
     reporter.lines(view([]));
     expect(reporter.verdict(view([]))).toEqual({ text: 'a is drained: 2 instances moved.', exit: 0 });
   });
-  test('what was cut short is named, and is a partial success; by force it was asked for', () => {
+  test('reports instances stopped early as a partial success, unless the drain was forced', () => {
     const reporter = new DrainReporter('a');
     reporter.lines(view([row(0, 'stopping', { why: 'the deadline' })]));
     expect(reporter.lines(view([]))).toEqual(['web/0 has stopped']);
@@ -76,19 +76,19 @@ describe('from look to look', () => {
     });
     expect(reporter.verdict(view([], { spec: buildDrained('a', { force: true }) })).exit).toBe(0);
   });
-  test('what belongs to the cell was not cut short', () => {
+  test('does not report instances that stop last as stopped early', () => {
     const reporter = new DrainReporter('a');
     reporter.lines(view([row(0, 'stopping', { isLast: true })]));
     expect(reporter.lines(view([]))).toEqual(['web/0 has stopped']);
     expect(reporter.verdict(view([]))).toEqual({ text: 'a is drained.', exit: 0 });
   });
-  test('tasks that end are told', () => {
+  test('reports the remaining tasks when one finishes', () => {
     const reporter = new DrainReporter('a');
     const left = (tasks: number) => view([], { left: { ordinary: 0, evacuating: 0, suspect: 0, tasks } });
     reporter.lines(left(2));
     expect(reporter.lines(left(1))).toEqual(['a is still running 1 task']);
   });
-  test('a drain that was taken back has failed', () => {
+  test('a cancelled drain exits with 1', () => {
     expect(new DrainReporter('a').verdict(view([row(0, 'waiting')])).exit).toBe(1);
   });
 });

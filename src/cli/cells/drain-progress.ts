@@ -1,4 +1,4 @@
-/** The progress of a drain as text: what is still on the cell, and what changed since the last look. */
+/** Formats drain progress: what remains on the cell, and what changed since the last poll. */
 import type { DrainRow, DrainView } from '../../api/cells/cell-shapes.ts';
 import { plural } from '../../base/core/text.ts';
 import { instanceName } from '../../model/instance-name.ts';
@@ -7,7 +7,7 @@ import { formatDuration } from '../core/format.ts';
 
 const nameOf = ({ guid, index }: DrainRow): string => instanceName(guid, index);
 
-/** One instance in one line. */
+/** Formats one instance's status. */
 export function rowLine(row: DrainRow): string {
   const name = nameOf(row);
   const why = row.why === undefined ? '' : `: ${row.why}`;
@@ -66,7 +66,7 @@ export interface DrainOutcome {
   readonly exit: number;
 }
 
-/** Remembers what it last said about one cell, and says only what is new. */
+/** Tracks one cell's drain and reports only changes. */
 export class DrainReporter {
   readonly #cellId: string;
   readonly #rows = new Map<string, DrainRow>();

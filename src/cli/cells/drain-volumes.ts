@@ -17,7 +17,7 @@ export interface VolumeFlags {
   readonly anyway?: boolean;
 }
 
-/** The volumes move before the drain begins. So its deadline never stops an instance whose data is still being copied. */
+/** Volumes move before the drain starts, so its deadline never stops an instance whose data is still being copied. */
 export async function offerMoves(cli: Cli, cells: readonly CellId[], flags: VolumeFlags): Promise<void> {
   if (!(await hasHome(cli, cells))) return;
   const body = { kind: 'drain' as const, cells: [...cells] };
@@ -29,15 +29,15 @@ export async function offerMoves(cli: Cli, cells: readonly CellId[], flags: Volu
   const moves = volumes.flatMap(({ to, ...rest }) => (to === undefined ? [] : [{ to, ...rest }]));
   const helped = new Set(moves.flatMap(({ instances }) => instances));
   const isRefused = unplaced.some(({ guid, index }) => !helped.has(instanceName(guid, index)));
-  // The drain says what finds no place. Nothing should have moved by then.
+  // Move nothing if the drain will be rejected anyway. It reports what cannot be scheduled.
   if (moves.length === 0 || (isRefused && flags.anyway !== true)) return;
   if (!(await isWanted(cli, flags, moves.length))) {
     return cli.note('These volumes will not be moved. To move them, add --move-volumes.');
   }
-  // Standard output belongs to the drain.
+  // Keep standard output free for the drain result.
   const quiet: Cli = { ...cli, format: 'table', print: cli.note };
   for (const { volume, from, to } of moves) {
-    // It may have gone along with another one.
+    // The volume may already have moved along with another one.
     if ((await findVolume(cli, volume)).home !== from) continue;
     if ((await moveVolume(quiet, volumeIdOf(volume), to)) === exitCodes.done) continue;
     throw new SkepError(
@@ -50,10 +50,10 @@ export async function offerMoves(cli: Cli, cells: readonly CellId[], flags: Volu
   }
 }
 
-/** Whether one of the cells is present and the home of a volume. A plan takes longer than this question. */
+/** Whether any of the cells is online and stores a volume. This is cheaper than computing a plan. */
 async function hasHome({ client, signal }: Cli, cells: readonly CellId[]): Promise<boolean> {
   const { rows } = await client.call('listVolumes', {}, { signal }).catch((error: unknown) => {
-    // An older server does not know volumes.
+    // Older servers do not support volumes.
     if (error instanceof SkepError && error.code === 'ResourceNotFound') return { rows: [] };
     throw error;
   });

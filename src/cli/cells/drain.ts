@@ -1,4 +1,4 @@
-/** `skep host drain`: starts everything that runs on some cells elsewhere, then stops it there. */
+/** `skep host drain`: moves workloads off cells, starting replacements before stopping the originals. */
 
 import type { CellView } from '../../api/endpoints.ts';
 import { leavesText } from '../../api/volumes/kept-data.ts';
@@ -22,7 +22,7 @@ import { watchDrain } from './watch-drain.ts';
 
 interface Flags extends VolumeFlags {
   readonly zone?: string;
-  /** False: --no-deadline. */
+  /** False with --no-deadline. */
   readonly deadline?: number | false;
   readonly force?: boolean;
   readonly maxParallel?: number;
@@ -110,14 +110,17 @@ async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<
 
 const updatesLimitMs = 60 * 60_000;
 
-/** A drained cell takes no replacement, and its deadline runs. So the wait comes before the drain. */
+/**
+ * Waits for updates before draining, because a draining cell accepts no replacements and its deadline is already
+ * running.
+ */
 async function awaitUpdates(cli: Cli, cells: readonly CellId[]): Promise<void> {
   for (const id of cells) {
     const look = async () => {
       const { updates = [] } = await cli.client.call('getDrain', { params: { id } }, { signal: cli.signal });
       return updates.map((update) => `the drain is waiting for ${update}`);
     };
-    // The request for the drain reports a wrong name or a silent server.
+    // Ignore errors here. The drain request reports an unknown name or an unresponsive server.
     if ((await look().catch(() => [])).length === 0) continue;
     const hint = `to start the drain immediately: skep host drain ${cells.join(' ')} --anyway`;
     await untilNothingLeft(cli, { host: id, late: 'is not drained', limitMs: updatesLimitMs, hint }, look);
@@ -153,8 +156,8 @@ export async function cellsMeant(
 }
 
 /**
- * Each request names the other cells. So the servers refuse before anything begins if the rest of the cluster has no
- * room.
+ * Each request lists the other cells, so that the server can reject the drain up front if the rest of the cluster lacks
+ * capacity.
  */
 function begin(cli: Cli, cells: readonly CellId[], flags: Flags): Promise<number> {
   const { client, signal } = cli;

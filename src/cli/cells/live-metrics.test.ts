@@ -1,4 +1,4 @@
-/** CPU and memory in the tables of `skep ps` and `skep hosts`, from what cells have reported. */
+/** Tests the CPU and memory columns of `skep ps` and `skep hosts`, using metrics reported by cells. */
 import { expect, test } from 'vitest';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { eventually } from '../../../test/kit/wait.ts';
@@ -6,7 +6,7 @@ import type { CellId } from '../../model/ids.ts';
 
 const fixture = cliFixture();
 
-/** Cell c-1 reports the CPU of the instances of `web`, in tenths. */
+/** Reports CPU usage for the instances on cell c-1, in tenths of a percent. */
 function report(...cpu: number[]): void {
   const instances = [...(fixture.api.replica.state.claimsByCell.get('c-1' as CellId)?.values() ?? [])];
   const message = {
@@ -23,7 +23,7 @@ function report(...cpu: number[]): void {
 
 const cells = (line: string | undefined): string[] => line?.split(/ {2,}/) ?? [];
 
-test('ps shows what instances use, and their sum for the LRP', async () => {
+test('ps shows usage per instance and the total per LRP', async () => {
   await fixture.seedLrp('web', 2);
   report(412, 35);
   const all = (await fixture.skep(['ps'])).out.split('\n');
@@ -39,7 +39,7 @@ test('ps shows what instances use, and their sum for the LRP', async () => {
   expect(data).toMatchObject([{ usage, state: 'RUNNING' }, { index: 1 }]);
 });
 
-test('what nobody reports is "-" in tables, and absent in data', async () => {
+test('missing metrics appear as "-" in tables and are omitted from JSON', async () => {
   await fixture.seedLrp('other', 1);
   expect(cells((await fixture.skep(['ps', 'other'])).out.split('\n')[1]).slice(4, 7)).toEqual([
     '-',
@@ -50,7 +50,7 @@ test('what nobody reports is "-" in tables, and absent in data', async () => {
   expect(data[0]).not.toHaveProperty('usage');
 });
 
-test('cells shows what the whole host uses', async () => {
+test('cells shows host-wide usage', async () => {
   await fixture.seedLrp('web', 1);
   await fixture.seed({ cells: ['c-1'] });
   report(10);
@@ -59,7 +59,7 @@ test('cells shows what the whole host uses', async () => {
   expect(cells(lines[1]).slice(8, 11)).toEqual(['12', '56', '71']);
 });
 
-test('top --all shows who uses the most in the whole cluster, once and live', async () => {
+test("top --all shows the cluster's busiest instances, once or live", async () => {
   await fixture.seedLrp('web', 2);
   await fixture.seedLrp('db', 1);
   report(30, 20, 990);
@@ -82,7 +82,7 @@ test('top --all shows who uses the most in the whole cluster, once and live', as
   expect(await live.code).toBe(130);
 });
 
-test('with -w a terminal shows new figures, and a pipe only changes of records', async () => {
+test('-w shows new metrics on a terminal, but only state changes in a pipe', async () => {
   await fixture.seedLrp('web', 1);
   report(100);
   const [terminal, pipe] = [

@@ -1,4 +1,4 @@
-/** Prints a plan for people: the result, then tables of what finds no place, stops and moves. */
+/** Formats a plan: a summary, then tables of instances that cannot be scheduled, would stop, or would move. */
 
 import { obstacleLines } from '../../api/failover/verdict.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
@@ -53,7 +53,7 @@ export interface PlanTextOptions {
   readonly wide: boolean;
 }
 
-/** What finds no place comes first, because that is why people ask. */
+/** Unschedulable instances come first, because they matter most. */
 export function planLines(plan: Plan, options: PlanTextOptions): string[] {
   const colour = plan.unplaced.length === 0 ? 'green' : 'red';
   return [
@@ -75,7 +75,7 @@ export function unplacedAfterMoves({ unplaced, volumes = [] }: Plan): Plan['unpl
   return unplaced.filter(({ guid, index }) => !helped.has(instanceName(guid, index)));
 }
 
-/** The plan is that of a drain that leaves the volumes where they are. */
+/** The plan assumes that volumes stay in place, so mention when --move-volumes would help. */
 function volumeRemedy(plan: Plan): string[] {
   const count = plan.unplaced.length - unplacedAfterMoves(plan).length;
   const what =

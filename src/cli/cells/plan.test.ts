@@ -1,4 +1,4 @@
-/** `skep plan` and the line of `skep status` about losses, in this process. */
+/** Runs `skep plan` and the fault tolerance line of `skep status` in-process. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -23,7 +23,7 @@ beforeEach(() =>
 const running = (index: number, cellId: string) => buildActual({ index, cellId, state: 'RUNNING' });
 
 describe('skep plan', () => {
-  test('drain: what would move where', async () => {
+  test('drain shows where instances would move', async () => {
     const { code, out, err } = await skep('plan', 'drain', 'host-1');
     expect({ code, err }).toEqual({ code: 0, err: '' });
     expect(out).toBe(
@@ -38,7 +38,7 @@ describe('skep plan', () => {
     );
   });
 
-  test('scale beyond the room: status 5, with what does not fit', async () => {
+  test('scaling beyond capacity exits with 5 and lists what does not fit', async () => {
     const { code, out } = await skep('plan', 'scale', 'web', '8');
     expect(code).toBe(5);
     expect(out).toMatch(
@@ -47,13 +47,13 @@ describe('skep plan', () => {
     expect(out).toMatch(/^NO PLACE FOR +NEAREST +LACKS +WHY\nweb\/6 +host-\d +\d+ MiB memory +insufficient/m);
   });
 
-  test('scale down: what would stop', async () => {
+  test('scaling down shows which instances would stop', async () => {
     const { code, out } = await skep('plan', 'scale', 'web', '1');
     expect(code).toBe(0);
     expect(out).toMatch(/WOULD STOP +ON\nweb\/1 +host-1\nweb\/2 +host-2\n/);
   });
 
-  test('lose: cells, or a zone by its name', async () => {
+  test('lose accepts cells or a zone', async () => {
     expect((await skep('plan', 'lose', 'host-1', 'host-2')).out).toMatch(
       /^losing host-1, host-2 would move 2 /,
     );
@@ -66,7 +66,7 @@ describe('skep plan', () => {
     });
   });
 
-  test('rebalance: the moves, also by name only', async () => {
+  test('rebalance lists the moves, and supports -o name', async () => {
     const all = await skep('plan', 'rebalance');
     expect(all.out).toMatch(/^\d moves? would reduce the imbalance score from [\d.]+ to [\d.]+\n\nINSTANCE/);
     const one = await skep('plan', 'rebalance', '--max-moves', '1', '-o', 'name');
@@ -81,7 +81,7 @@ describe('skep plan', () => {
     [['plan', 'scale', 'web', 'many'], 2, /many/],
     [['plan', 'rebalance', '--max-moves', '0'], 2, /--max-moves/],
     [['plan', 'frob'], 2, /frob/],
-  ])('%j is refused', async (args, status, message) => {
+  ])('rejects %j', async (args, status, message) => {
     const { code, err } = await skep(...args);
     expect(err).toMatch(message);
     expect(code).toBe(status);
@@ -97,7 +97,7 @@ describe('skep plan', () => {
 describe('skep rebalance', () => {
   const stored = () => fixture.api.replica.state.rebalance?.value;
 
-  test('--plan only shows; without it the moves are written down for the brain', async () => {
+  test('stores the moves for the brain, unless --plan is given', async () => {
     const planned = await skep('rebalance', '--plan', '-o', 'json');
     expect(planned.code).toBe(0);
     expect(stored()).toBeUndefined();
@@ -114,14 +114,14 @@ describe('skep rebalance', () => {
     );
   });
 
-  test('refused while another is under way', async () => {
+  test('is rejected while another rebalance is in progress', async () => {
     await skep('rebalance', '--max-moves', '1');
     const { code, err } = await skep('rebalance');
     expect(code).toBe(4);
     expect(err).toMatch(/a rebalance is already in progress: 1 of 1 moves left\n {2}hint: .*skep status/);
   });
 
-  test('--stop ends it, says what was left, and is content when there is none', async () => {
+  test('--stop cancels and reports the remaining moves, and succeeds if no rebalance is running', async () => {
     await skep('rebalance', '--max-moves', '1');
     const { code, err } = await skep('rebalance', '--stop');
     expect({ code, err }).toEqual({
@@ -140,7 +140,7 @@ describe('skep rebalance', () => {
     expect((await skep('rebalance', '--stop')).err).toMatch(/To disable it: .*autoRebalance=false/);
   });
 
-  test('writes nothing when the cells are even', async () => {
+  test('writes nothing if the cells are balanced', async () => {
     await fixture.api.bbs.deleteRange(`${root}actual/`, `${root}actual/~`, { signal: fixture.api.signal });
     await fixture.api.replica.waitFor(fixture.api.bbs.store.revision, 5_000, fixture.api.signal);
     expect(await skep('rebalance')).toMatchObject({
@@ -163,7 +163,7 @@ describe('skep status', () => {
     worstZones: [{ name: 'b', unplaced: 12, reason: 'memory' }],
   };
 
-  test('says which loss would be survived, once it is known', async () => {
+  test('shows fault tolerance once it has been computed', async () => {
     fixture.api.survives = undefined;
     expect((await skep('status')).out).not.toMatch(/Tolerance/);
     fixture.api.survives = survives;
@@ -178,7 +178,7 @@ describe('skep status', () => {
     [['leader', 'follower'], 'cannot lose s0 or s1 (needed for quorum);'],
     [['leader', 'follower', 'follower'], 'can lose any one host;'],
     [['leader', 'follower', 'unknown'], 'cannot lose s0 or s1 (needed for quorum);'],
-  ])('names the servers that the majority needs: %j', (healths, text) => {
+  ])('names the servers needed for quorum: %j', (healths, text) => {
     const servers = healths.map((health, at) => ({ server: `s${at}`, health }));
     expect(survivesText(survives, servers)).toContain(text);
   });

@@ -1,4 +1,4 @@
-/** `skep plan`: shows what a change or a loss would do, and changes nothing. */
+/** `skep plan`: previews the effect of a change or a host failure. */
 
 import { nameAmong } from '../../api/names.ts';
 import type { PlanRequest } from '../../api/status/plan-shapes.ts';

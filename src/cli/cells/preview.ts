@@ -1,4 +1,4 @@
-/** Asks the scheduler what a change would do. Each function returns an exit status that says whether everything fits. */
+/** Simulates a change with the scheduler. Each function's exit status indicates whether everything fits. */
 import { type CellView } from '../../api/endpoints.ts';
 import { nameAmong } from '../../api/names.ts';
 import { type PlanRequest } from '../../api/status/plan-shapes.ts';

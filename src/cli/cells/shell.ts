@@ -31,7 +31,7 @@ export function cellShellCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-/** Asks for the cell first: a wrong name matters more than a missing terminal. */
+/** Looks up the cell first, so that an unknown name is reported before a missing terminal. */
 async function shell(cli: Cli, cell: CellId): Promise<number> {
   await cli.client.call('getCell', { params: { id: cell } }, { signal: cli.signal });
   return await openConsole(

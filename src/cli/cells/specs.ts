@@ -1,7 +1,4 @@
-/**
- * `skep host cordon`, `uncordon`, `undrain` and `forget`: short requests about cells. A refusal for one cell does not
- * stop the others.
- */
+/** `skep host cordon`, `uncordon`, `undrain` and `forget`. An error on one cell does not stop the others. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -13,8 +10,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 /**
- * Returns the exit status: 0, or 9 when some cells were refused; then each is named. Throws the refusal when all were
- * refused. A reason that is the same for all is said once.
+ * Returns 0, or 9 if some cells failed, printing each error. Throws if all failed, reporting a shared reason only once.
  */
 export async function eachCell(
   cli: Cli,

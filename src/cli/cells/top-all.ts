@@ -1,7 +1,4 @@
-/**
- * `skep top --all`: the instances and tasks of the whole cluster that use the most. The server sorts them by what their
- * cells have reported.
- */
+/** `skep top --all`: the busiest instances and tasks in the cluster, sorted by the server using the cells' metrics. */
 import type { RouteOutput } from '../../api/endpoints.ts';
 import type { ViewQuery, ViewRow } from '../../api/views/view-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -14,7 +11,7 @@ import { retryOf } from '../feeds.ts';
 import { redrawer } from '../redraw.ts';
 import type { TopOrder } from './top-rows.ts';
 
-/** More rows are not worth reading: the first ones matter. */
+/** Only the top rows are of interest. */
 const rowsMax = 100;
 const kinds = ['instances', 'tasks'] as const;
 type Kind = (typeof kinds)[number];
@@ -24,7 +21,7 @@ interface Row {
   readonly cellId: string;
   readonly cpuPercent: number;
   readonly memoryMb: number;
-  /** Null: there is no limit. */
+  /** Null if there is no limit. */
   readonly memoryLimitPercent: number | null;
 }
 
@@ -41,7 +38,7 @@ const columns: readonly Column<Row>[] = [
   },
 ];
 
-/** @param isLive draws again until Ctrl-C */
+/** @param isLive keep refreshing until Ctrl-C */
 export async function topOfAll(cli: Cli, order: TopOrder, isLive: boolean): Promise<number> {
   const column = columnOf(order);
   const found = new Map<Kind, readonly ViewRow[]>();
@@ -106,7 +103,7 @@ function ask(cli: Cli, kind: Kind, column: SortColumn): Promise<RouteOutput<'vie
   return cli.client.call('view', { query: { q } }, { signal: cli.signal });
 }
 
-/** Empty for a row that nobody has measured. */
+/** Returns an empty list if the row has no metrics. */
 function rowOf({ key, values }: ViewRow): Row[] {
   const { cell, cpu, memoryUsedMb: memoryMb, memoryLimitPercent } = values;
   if (typeof cpu !== 'number' || typeof memoryMb !== 'number') return [];

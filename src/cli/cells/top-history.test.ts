@@ -1,4 +1,4 @@
-/** `skep top` with a time, in this process. Its cells answer with what the test gives them. */
+/** Runs historical `skep top` queries in-process, with stubbed cell responses. */
 import { expect, test } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -54,13 +54,13 @@ test.each([
   ['cells', 'host', /^CELL .* DISK%\n.* 40\n$/],
   ['--volumes shop/db', 'volume', /^shop\/db +a +1G$/m],
   ['--routes https://A.test/api/', 'route', /^a\.test\/api +a +200 +3 +1\.5 +12ms$/m],
-])('top %s --at asks for one minute', async (args, of, table) => {
+])('top %s --at queries a single minute', async (args, of, table) => {
   const { code, out, asks } = await top(`${args} --at 2024-11-21T03:12:40Z`);
   expect([code, out]).toEqual([0, expect.stringMatching(table)]);
   expect(asks).toMatchObject([{ of, since: at, until: at + 60_000 }]);
 });
 
-test('a period has its busiest minute, and with --every a row for each step', async () => {
+test('shows the peak for a period, and one row per interval with --every', async () => {
   const period = 'web --since 2024-11-21T03:12Z --until 2024-11-21T04:12Z';
   expect((await top(period)).out).toMatch(/CPU% +PEAK% .*\nweb +a +97\.5 +120\.0 /);
   const { out, asks } = await top(`${period} --every 5m`);
@@ -68,7 +68,7 @@ test('a period has its busiest minute, and with --every a row for each step', as
   expect(asks).toMatchObject([{ since: at, until: at + 3_600_000, stepMs: 300_000 }]);
 });
 
-test('an older cell is named, also in JSON, and the exit status says that a part is missing', async () => {
+test('reports an outdated cell, including in JSON, and exits with the partial status', async () => {
   const { code, out, err } = await top('web --since 1h -o json', ['a', 'old']);
   expect([code, err]).toEqual([
     exitCodes.partial,
@@ -89,12 +89,12 @@ test.each([
   ['--routes --volumes', 'cannot be used together'],
   ['nope --since 1h', 'service, task, schedule or host "nope" not found'],
   ['--cell b', 'host "b" not found'],
-])('top %s is refused', async (args, reason) => {
+])('rejects top %s', async (args, reason) => {
   const { code, err } = await top(args);
   expect([code > 0, err]).toEqual([true, expect.stringContaining(reason)]);
 });
 
-test('the name of a cell shows its host', async () =>
+test('shows host metrics when given a cell name', async () =>
   expect((await top('a --since 1h')).out).toMatch(/^CELL .* DISK%\na /));
 
 test.each(['hosts', 'nodes'])('top %s shows the hosts, unless a service has that name', async (name) => {

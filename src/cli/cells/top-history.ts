@@ -1,4 +1,4 @@
-/** `skep top --at` and `--since`: what cells, instances, volumes or routes used in the past. */
+/** `skep top --at` and `--since`: historical usage of cells, instances, volumes or routes. */
 import {
   type HistoryQuery,
   type MetricHistory,
@@ -31,7 +31,7 @@ export interface HistoryFlags {
   readonly sort: TopOrder;
 }
 
-/** Cells get 25 s to read a month of all their instances. */
+/** Cells have up to 25 s to read a month of metrics for all their instances. */
 const deadlineMs = 35_000;
 
 export const asksForHistory = ({ at, since, until, every, cell, volumes, routes }: HistoryFlags): boolean =>
@@ -57,7 +57,7 @@ export async function topOfHistory(cli: Cli, name: string | undefined, flags: Hi
   return isPartial ? exitCodes.partial : exitCodes.done;
 }
 
-/** The route itself names only cells that it cannot find. */
+/** The endpoint's own not-found errors name a field, so one without a field means an older server. */
 const explained = (error: unknown): unknown =>
   error instanceof SkepError && error.code === 'ResourceNotFound' && error.field === undefined
     ? new SkepError(

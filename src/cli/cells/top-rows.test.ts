@@ -25,7 +25,7 @@ test.each([
   ['network', 'web/0 web/10 web/2'],
   ['disk', 'web/2 web/10 web/0'],
   ['name', 'web/0 web/2 web/10'],
-] as const)('by %s: %s', (order, expected) => {
+] as const)('sorts by %s: %s', (order, expected) => {
   expect(topOrders).toContain(order);
   expect(
     containerRows(samples, web, order)
@@ -34,11 +34,11 @@ test.each([
   ).toBe(expected);
 });
 
-test('cells without figures of their host are left out', () => {
+test('omits cells without host metrics', () => {
   expect(hostRows(samples, 'cpu')).toEqual([]);
 });
 
-test('a limit stands behind what is used', () => {
+test('shows the limit after the usage', () => {
   const [row] = containerRows(samples, web, 'name');
   const memory = containerColumns.find(({ title }) => title === 'MEM');
   expect(memory?.cell({ ...row!, memoryBytes: 2 ** 29, memoryLimitBytes: 2 ** 31 })).toBe('512M/2G');
@@ -52,6 +52,6 @@ test.each([
   [1_536, '1.5K'],
   [20 * 2 ** 20, '20M'],
   [5_000 * 2 ** 30, '4.9T'],
-])('%d bytes are %s', (bytes, text) => {
+])('formats %d bytes as %s', (bytes, text) => {
   expect(rateText(bytes)).toBe(text);
 });

@@ -17,7 +17,7 @@ export type TopOrder = (typeof topOrders)[number];
 
 const bytesPerMb = 1_048_576;
 
-/** One row for each cell that has measured its host. */
+/** One row for each cell with host metrics. */
 export function hostRows(samples: readonly StatsSample[], order: TopOrder): HostRow[] {
   const rows = samples.flatMap(({ cellId, host, containers }) =>
     host === undefined ? [] : [{ ...host, cellId, containers: containers.length }],
@@ -29,7 +29,7 @@ export function hostRows(samples: readonly StatsSample[], order: TopOrder): Host
   );
 }
 
-/** One row for each container that was asked for. */
+/** One row for each matching container. */
 export function containerRows(
   samples: readonly StatsSample[],
   isMeant: (name: string) => boolean,

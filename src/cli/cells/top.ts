@@ -1,4 +1,4 @@
-/** `skep top`: shows what cells and instances use now, or used in the past. */
+/** `skep top`: shows current or historical resource usage of cells and instances. */
 
 import { type StatsSample, statsSampleSchema } from '../../api/cells/stats-shapes.ts';
 import { pause, withDeadline } from '../../base/clock.ts';
@@ -61,7 +61,7 @@ interface Flags extends HistoryFlags {
 
 interface Wanted {
   readonly cells: readonly CellId[];
-  /** Which instances to show; undefined: show the hosts. */
+  /** Selects the instances to show. If undefined, hosts are shown instead. */
   readonly isMeant: ((name: string) => boolean) | undefined;
 }
 
@@ -175,9 +175,7 @@ function firstSample(cli: Cli, cell: CellId): Promise<StatsSample> {
   });
 }
 
-/**
- * Runs until Ctrl-C. A cell that does not answer is named below the table, and asked again before the next drawing.
- */
+/** Runs until Ctrl-C. Unresponsive cells are listed below the table and retried on each refresh. */
 async function watch(cli: Cli, wanted: Wanted, order: TopOrder): Promise<number> {
   const { io, signal } = cli;
   const latest = new Map<string, StatsSample>();

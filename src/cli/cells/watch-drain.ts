@@ -1,6 +1,6 @@
 /**
- * Watches drains until they are done. A terminal gets lines that are drawn again; anything else gets one line for
- * each change. It asks the server again and again, so any terminal may start or stop watching at any time.
+ * Watches drains until they finish, redrawing in place on a terminal and otherwise printing one line per change. It
+ * polls the server, so any terminal can start or stop watching at any time.
  */
 
 import type { DrainView } from '../../api/cells/cell-shapes.ts';
@@ -13,7 +13,7 @@ import { DrainReporter, drainSummary, rowLine } from './drain-progress.ts';
 const pollMs = 500;
 const rowsShown = 8;
 
-/** Returns the exit status: 0 done, 1 taken back, 9 something was stopped without a replacement. */
+/** Returns the exit status: 0 if done, 1 if cancelled, or 9 if an instance stopped without a replacement. */
 export async function watchDrain(cli: Cli, cells: readonly CellId[]): Promise<number> {
   const tellers = cells.map((cellId) => new DrainReporter(cellId));
   const names = cells.join(' ');

@@ -1,4 +1,4 @@
-/** What may stand at the cursor. It reads the same commands as the help, and runs none. */
+/** Computes completions at the cursor from the same command definitions as the help, without running any command. */
 import { type Command, type Option } from '../command.ts';
 import { formats } from '../flags.ts';
 import { type Row, shownCommands, shownVerbs, summaryOf } from '../help/page.ts';
@@ -11,9 +11,9 @@ import { type Wanted, wantedByArgument, wantedByFlag } from './wanted.ts';
 
 interface Cursor {
   command: Command;
-  /** How many arguments stand before it. */
+  /** The number of arguments before the cursor. */
   count: number;
-  /** The flag whose value it is. */
+  /** The flag whose value is being completed. */
   option?: Option | undefined;
   readonly values: Record<string, string>;
 }
@@ -58,13 +58,13 @@ function offerAt({ command, count, option }: Cursor, typed: string): Offer {
   return { rows: [...commands, ...plain(all[at]?.argChoices)], wanted: wantedByArgument(command, at) };
 }
 
-/** A name from a cluster reaches a terminal, so it must be printable. */
+/** Names from the cluster are shown in a terminal, so they must be printable. */
 const linesOf = (rows: readonly Row[], typed: string, before = ''): string[] =>
   [...new Map(rows)]
     .filter(([word]) => word.startsWith(typed) && /^[!-~]+$/.test(word))
     .map(([word, text]) => `${before}${word}\t${text.replace(/\s+/g, ' ')}`.trimEnd());
 
-/** Plurals and other names are offered only where no command fits. */
+/** Plurals and aliases are offered only if no command matches. */
 export function firstWords(verbs: readonly Verb[], typed: string): string[] {
   const own = linesOf(
     [
@@ -78,7 +78,7 @@ export function firstWords(verbs: readonly Verb[], typed: string): string[] {
     : linesOf([...otherNames(verbs), ...plain(['--help', '--version', '--context'])], typed);
 }
 
-/** The lines for the script of a shell. */
+/** Returns the candidates as lines for the shell's completion script. */
 export async function laterWords(
   host: Host,
   program: Command,

@@ -1,4 +1,4 @@
-/** `skep completion`: prints the script with which a shell completes commands, flags and names. */
+/** `skep completion`: prints a shell completion script for commands, flags and names. */
 import { Argument } from 'commander';
 import { Command } from '../command.ts';
 import { parseOneOf } from '../core/quantity.ts';

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 
-test('the completion gives up in silence when the server does not answer', async () => {
+test('completion gives up silently if the server does not respond', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');

@@ -1,4 +1,4 @@
-/** The names that a cluster has now. A shell waits for them, so a failure or a silent server gives none. */
+/** Fetches names from the cluster for completion. The shell is waiting, so errors and timeouts yield no names. */
 import { type NameKind, nameKinds } from '../../api/names.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -17,7 +17,7 @@ const patienceMs = 1_000;
 
 type Place = Pick<GlobalFlags, 'server' | 'context'>;
 
-/** @param typed the beginning of the name, perhaps with its kind */
+/** @param typed the start of the name, optionally prefixed with its kind */
 export async function liveNames(
   host: Host,
   place: Place,
@@ -31,7 +31,7 @@ export async function liveNames(
   const context = 'tls' in address ? (await chosenContext(place, io))?.context : undefined;
   const client = createClient({
     ...address,
-    // Firewalls count logins, and a key press must not make one.
+    // Firewalls rate-limit SSH logins, so a key press must not trigger one.
     tunnel:
       context?.ssh && (await import('../hosts/ssh-tunnel.ts')).tunnelOf(io, context, { neverLogsIn: true }),
     dial: io.dial,

@@ -1,4 +1,4 @@
-/** Which names an argument or a flag takes. */
+/** Determines which kinds of names an argument or flag accepts. */
 
 import { type NameKind, nameKinds } from '../../api/names.ts';
 import { type Command, type Option } from '../command.ts';
@@ -6,10 +6,10 @@ import { kindsOfVerb, takesAnyName } from '../core/by-kind.ts';
 import { namePlaces } from '../core/short-names.ts';
 import { wordsOf } from '../usage.ts';
 
-/** `file` is one that the cluster keeps, and `path` one of this machine. */
+/** `file` is a file stored in the cluster, and `path` is a local path. */
 export type Wanted = NameKind | 'secret' | 'file' | 'ctx' | 'path';
 
-/** By the name of an argument, a flag or a noun. */
+/** Keyed by argument, flag or command name. */
 const byName = new Map<string, Wanted>([
   ...([...nameKinds, 'secret', 'ctx'] as const).map((kind) => [kind, kind] as const),
   ...['cell', 'hosts', 'server', 'servers'].map((name) => [name, 'host'] as const),

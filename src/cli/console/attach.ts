@@ -1,4 +1,4 @@
-/** `skep attach`: shows the output of an instance as it comes, and passes input to it. */
+/** `skep attach`: streams an instance's output and forwards input to it. */
 
 import { type Cli, runCli } from '../cli.ts';
 import { Command } from '../command.ts';

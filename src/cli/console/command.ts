@@ -1,4 +1,4 @@
-/** `skep console`: opens a shell in an instance. The shell survives this terminal, and you can come back to it. */
+/** `skep console`: opens a shell in an instance. The shell survives a disconnect and can be reattached. */
 
 import { consoleSessionSchema } from '../../api/cells/console-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';

@@ -24,9 +24,9 @@ interface Flags {
   readonly user?: string;
   readonly env?: readonly string[];
   readonly workdir?: string;
-  /** Compose's way to say "input, but no terminal". */
+  /** Compose's flag for attaching input without a TTY. */
   readonly T?: boolean;
-  /** NAME was a service of this directory. */
+  /** NAME was the short name of a service in the current directory's application. */
   readonly isShortName?: boolean;
   /** Skep's flags that follow the command. */
   readonly taken: readonly string[];
@@ -71,7 +71,7 @@ class ExecCommand extends Command {
       required ? [short ?? '', long ?? ''] : [],
     );
     const { words, taken } = sortExecWords(typed, valued);
-    // Also with -q, which may be meant for grep.
+    // Warn even with -q, which may have been meant for grep.
     if (taken.length > 0) {
       const flags = escapeText(taken.join(' '));
       this.#host.io.stderr.write(
@@ -80,7 +80,8 @@ class ExecCommand extends Command {
     }
     this.setOptionValue('taken', taken);
     if (!taken.some(isHelp) || !mayHaveApplication(this.#host)) return super.parseOptions([...words]);
-    // The help waits until NAME is known: `exec db pg_dump -h localhost` must not succeed with the help as its dump.
+    // Defer help until NAME is resolved: `exec db pg_dump -h localhost` must not succeed with the help text as its
+    // dump.
     return super.parseOptions(words.filter((word, at) => at > words.indexOf('--') || !isHelp(word)));
   }
 }
@@ -119,7 +120,7 @@ export function execCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-/** The kernel starts no program with a longer argument: MAX_ARG_STRLEN, execve(2). */
+/** Rejects arguments longer than the kernel allows. See MAX_ARG_STRLEN in execve(2). */
 function checkLengths(args: readonly string[]): void {
   const longest = Math.max(0, ...args.map(utf8Length));
   if (longest < argMaxBytes) return;

@@ -1,4 +1,4 @@
-/** `skep forward`: makes ports of a service or an instance ports of this machine. */
+/** `skep forward`: forwards local ports to a service or instance. */
 
 import { addressFrom } from '../../api/mesh/server-addresses.ts';
 import { untilAborted } from '../../base/clock.ts';
@@ -131,7 +131,7 @@ async function forward(cli: Cli, name: string, typed: readonly PortPair[]): Prom
   }
 }
 
-/** A context may be older than a server, and `--server` names only one. */
+/** Fetches the current servers, because a context may be out of date and `--server` names only one. */
 async function allServers(cli: Cli): Promise<ForwardOptions['clients']> {
   const { client, io, signal } = cli;
   const servers = (await client.call('status', {}, { signal }).catch(() => undefined))?.servers ?? [];

@@ -1,4 +1,4 @@
-/** `skep console ls` lists the consoles that cells keep, and `skep console close` ends them. */
+/** `skep console ls` and `skep console close`: lists and closes console sessions. */
 
 import { type ConsoleInfo, type ConsoleList, consoleRuns } from '../../api/cells/console-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -100,7 +100,7 @@ async function allCells({ client, signal }: Cli): Promise<CellId[]> {
   return views.map(({ presence }) => presence.cellId);
 }
 
-/** Names cells that do not answer on standard error, and lists the others all the same. */
+/** Reports unresponsive cells on standard error, and still lists the others. */
 async function askCells(
   cli: Cli,
   cells: readonly CellId[],

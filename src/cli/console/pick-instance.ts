@@ -1,17 +1,20 @@
-/** Finds the instance or task that `exec`, `attach` and `console` mean, and opens a stream to it. */
+/** Resolves the target instance or task for `exec`, `attach` and `console`, and opens a stream to it. */
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import type { Cli } from '../cli.ts';
 import { parseTarget, splitSidecar } from '../core/target.ts';
 import { findContainer, findLrp, findTask, listInstances } from '../lookup.ts';
 
-/** Uses the given index, else the lowest one that runs, else 0; then the server says why it does not run. */
+/**
+ * Uses the given index or the lowest running one. If none is running, picks one anyway so that the server can explain
+ * why.
+ */
 export async function pickInstance(cli: Cli, text: string): Promise<string> {
   const { name, index } = parseTarget(text);
   return await instanceOf(cli, (await findLrp(cli, name)).desired.guid, index);
 }
 
-/** The same where `NAME:SIDECAR` and `NAME/INDEX:SIDECAR` are possible. */
+/** Like `pickInstance`, but also accepts `NAME:SIDECAR` and `NAME/INDEX:SIDECAR`. */
 async function pickContainer(cli: Cli, text: string): Promise<{ target: string; sidecar?: string }> {
   const [rest, typed] = splitSidecar(text);
   const { name, index } = parseTarget(rest);
@@ -38,8 +41,8 @@ interface ConsoleTarget {
 const taskPrefix = 'task:';
 
 /**
- * `task:NAME` means a task. Any other NAME means an LRP, or a task when there is no such LRP. Throws
- * `ResourceNotFound`, or `InvalidRequest` when several names fit.
+ * `task:NAME` selects a task. A plain NAME selects an LRP, falling back to a task. Throws `ResourceNotFound`, or
+ * `InvalidRequest` if the name is ambiguous.
  */
 export async function pickConsole(cli: Cli, text: string): Promise<ConsoleTarget> {
   if (text.startsWith(taskPrefix)) return await taskNamed(cli, text.slice(taskPrefix.length));
@@ -53,7 +56,7 @@ export async function pickConsole(cli: Cli, text: string): Promise<ConsoleTarget
   }
 }
 
-/** The same where a sidecar is possible too. */
+/** Like `pickConsole`, but also accepts a sidecar. */
 export async function pickAnyContainer(
   cli: Cli,
   text: string,
@@ -79,7 +82,7 @@ async function taskNamed(cli: Cli, name: string): Promise<ConsoleTarget> {
 const isUnknown = (error: unknown): error is SkepError =>
   error instanceof SkepError && error.code === 'ResourceNotFound';
 
-/** The error about the LRP, which also says that there is no such task. */
+/** Extends the LRP's not-found error to say that no task matches either. */
 const noneOf = ({ message, hint }: SkepError): SkepError =>
   new SkepError('ResourceNotFound', `${message}, and no task has that name`, {
     field: 'name',
@@ -87,8 +90,8 @@ const noneOf = ({ message, hint }: SkepError): SkepError =>
   });
 
 /**
- * Throws when the cluster refuses. When it cannot be reached, prints that and returns undefined: the exit status is
- * then 255, as with ssh.
+ * Throws if the cluster rejects the request. If it is unreachable, prints the error and returns undefined, so that the
+ * command exits with 255 like ssh.
  */
 export async function openOrFail<T>(cli: Cli, open: () => Promise<T>): Promise<T | undefined> {
   try {

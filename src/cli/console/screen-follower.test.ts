@@ -7,7 +7,7 @@ test.each([
   ['\u001b[?1049hvi\u001b[?1049l$ ', false],
   ['\u001b[?47h\u001b[?25l', true],
   ['\u001b[?2004h', false],
-])('%j ends on the other screen: %j, however it is split', (text, isAlternate) => {
+])('%j ends on the alternate screen: %j, even when split into bytes', (text, isAlternate) => {
   const whole = new ScreenFollower();
   whole.push(new TextEncoder().encode(text));
   const bytewise = new ScreenFollower();

@@ -1,7 +1,4 @@
-/**
- * Follows which of a terminal's two screens a program uses, so that skep can switch back to the ordinary one at the
- * end.
- */
+/** Tracks whether a program is using the alternate screen, so that skep can restore the main screen on exit. */
 
 /** The longest sequence that switches the screen, `ESC [ ? 1 0 4 9 h`. It may arrive in pieces. */
 const sequenceLength = 8;
@@ -13,7 +10,7 @@ export class ScreenFollower {
   #end = '';
 
   push(data: Uint8Array): void {
-    // Only ASCII matters here, so each byte can count as a character.
+    // Only ASCII matters here, so treat each byte as a character.
     const text = this.#end + Array.from(data, (byte) => String.fromCharCode(byte)).join('');
     for (const match of text.matchAll(switches)) this.isAlternate = match[1] === 'h';
     this.#end = text.slice(-(sequenceLength - 1));

@@ -1,6 +1,6 @@
 /**
- * Connects this terminal to a console on a cell, with the keys to leave it. At the end it undoes whatever the program
- * in there did to the terminal: other screen, mouse, colours.
+ * Attaches the terminal to a console on a cell and handles the detach keys. On exit, resets any terminal state that the
+ * program changed: alternate screen, mouse and colours.
  */
 
 import type { Control } from '../../api/cells/stream-frames.ts';
@@ -17,8 +17,8 @@ import { joinConsole, terminalSize } from './terminal.ts';
 
 const esc = '\u001b';
 /**
- * Switches off what a program may have switched on: mouse, focus, pasting, keys. Then come the ordinary colours, a
- * visible cursor and the whole screen to scroll. The cursor stays where it is.
+ * Disables mouse and focus reporting, bracketed paste and application keys, then resets colours, cursor visibility and
+ * the scroll region. Preserves the cursor position.
  */
 const tidy = [
   `${esc}[?9l${esc}[?1000l${esc}[?1002l${esc}[?1003l${esc}[?1004l${esc}[?1005l${esc}[?1006l${esc}[?1015l`,
@@ -37,8 +37,8 @@ export interface JoinOptions {
 }
 
 /**
- * Opens a console and connects this terminal to it. Returns the exit status. Without a terminal on both ends it
- * throws `InvalidRequest`, which says what a script should do instead.
+ * Opens a console, attaches to it, and returns the exit status. Throws `InvalidRequest`, with a hint for scripts,
+ * unless both standard input and output are terminals.
  */
 export async function openConsole(
   cli: Cli,
@@ -68,7 +68,7 @@ async function joinSession(cli: Cli, socket: Socket, options: JoinOptions): Prom
 
   const act = (action: PrefixAction, leave: () => void): void => {
     if (action === 'detach') leave();
-    // The end of the output reports a socket that has ended.
+    // A closed socket is reported by the output loop.
     else if (action === 'close') sendControl(socket, { kind: 'close' }).catch(() => undefined);
     else cli.io.stderr.write(action === 'help' ? `\r\n-- ${prefixHelp()} --\r\n` : '\u0007');
   };

@@ -1,6 +1,6 @@
 /**
- * Connects this terminal to a process in an instance: input, output, size and signals. However it ends, the terminal
- * is then as it was before.
+ * Connects the terminal to a process in an instance: input, output, size and signals. Always restores the terminal
+ * afterwards.
  */
 
 import type { Control } from '../../api/cells/stream-frames.ts';
@@ -14,7 +14,7 @@ import type { OutStream, SignalName } from '../io.ts';
 /** Ctrl-], which no shell uses. */
 const detachByte = 0x1d;
 const interruptByte = 0x03;
-/** After this many Ctrl-C in a row the command ends, even if the other side does not react. */
+/** After this many Ctrl-C presses, exit even if the remote process does not react. */
 const interruptsToGiveUp = 3;
 const interruptSignal = 2;
 const forwardedSignals: readonly SignalName[] = ['SIGINT', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'];
@@ -23,18 +23,18 @@ export interface ConsoleOptions {
   /** What this terminal is connected to, for messages. */
   readonly name: string;
   readonly stdin: boolean;
-  /** The remote process has a terminal, so this one passes on every key. */
+  /** The remote process has a TTY, so every key press is forwarded. */
   readonly tty: boolean;
-  /** Ctrl-] ends the connection and leaves the process alone. */
+  /** Ctrl-] disconnects and leaves the process running. */
   readonly detachable: boolean;
   readonly forwardsSignals: boolean;
-  /** Gets what is typed and returns what to send. `leave` ends the connection. */
+  /** Receives the typed bytes and returns those to send. `leave` disconnects. */
   readonly filterInput?: ((bytes: Uint8Array, leave: () => void) => Uint8Array) | undefined;
   /** Called with every control frame but the last. */
   readonly onControl?: ((control: Control) => void) | undefined;
   /** Called with the output of the process. */
   readonly onOutput?: ((data: Uint8Array) => void) | undefined;
-  /** Called when the process has ended, with the reason if it did not end by itself. */
+  /** Called when the process exits, with the reason if it was terminated. */
   readonly onExit?: ((reason: string | undefined) => void) | undefined;
 }
 
@@ -54,7 +54,7 @@ export async function joinConsole(cli: Cli, socket: Socket, options: ConsoleOpti
     if (!signal.aborted) warn(messageOf(error), error instanceof SkepError ? error.hint : undefined);
     socket.close();
   };
-  /** The exit status once this side has left; undefined before. */
+  /** The exit status, set once the client disconnects. */
   let left: number | undefined;
   const leave = (status: number): void => {
     left ??= status;
@@ -103,7 +103,7 @@ export async function joinConsole(cli: Cli, socket: Socket, options: ConsoleOpti
   }
 }
 
-/** Lets everything pass except the key that detaches, if there is one. */
+/** Passes all input through except the detach key, if there is one. */
 function inputFilter(
   options: ConsoleOptions,
   detach: () => void,
@@ -112,7 +112,7 @@ function inputFilter(
   const { filterInput, detachable } = options;
   if (filterInput !== undefined) return (bytes) => filterInput(bytes, detach);
   return (bytes) => {
-    // Ctrl-C must not end a main process. A raw terminal passes it on as a byte.
+    // Ctrl-C must not kill a main process. In raw mode it arrives as a byte rather than a signal.
     const isLeaving = bytes.includes(detachByte) || (isRaw() && bytes.includes(interruptByte));
     if (!detachable || !isLeaving) return bytes;
     detach();
@@ -143,13 +143,13 @@ async function passOutput(cli: Cli, socket: Socket, options: ConsoleOptions): Pr
   );
 }
 
-/** A terminal that is slower than the process holds the process back. */
+/** Applies backpressure if the terminal is slower than the process. */
 async function writeAll(stream: OutStream, data: Uint8Array): Promise<void> {
   if (stream.write(data)) return;
   await new Promise<void>((resolve) => stream.once('drain', resolve));
 }
 
-/** Reads on only after the server has taken what was read. Returns a function that stops it. */
+/** Forwards input, pausing until each chunk has been sent. Returns a function that stops forwarding. */
 function passInput(
   cli: Cli,
   socket: Socket,
@@ -177,7 +177,7 @@ function passInput(
 }
 
 function send(socket: Socket, control: Parameters<typeof sendControl>[1]): void {
-  // The end of the output reports a socket that has ended.
+  // A closed socket is reported by the output loop.
   sendControl(socket, control).catch(() => undefined);
 }
 

@@ -82,7 +82,7 @@ function sidesOf(cli: Cli, source: string, target: string): { remote: Remote; lo
   return { remote, local, isIn };
 }
 
-/** Undefined: each file keeps its own. */
+/** Returns undefined if each file keeps its owner. */
 function ownerOf({ archive, chown }: Flags, isIn: boolean, local: string): Owner | undefined {
   if (chown !== undefined && (!isIn || local === '-' || archive === true))
     refuse('--chown only applies when copying into a container, and cannot be used with -a or a tar stream');
@@ -150,7 +150,9 @@ async function copy(cli: Cli, source: string, target: string, flags: Flags): Pro
   return tally.isPartial ? exitCodes.partial : exitCodes.done;
 }
 
-/** A file in a volume often needs mending just when its service cannot run. */
+/**
+ * Adds a hint for stopped services, since files in a volume often need fixing precisely when the service cannot start.
+ */
 async function refuseStopped(cli: Cli, instance: string, error: unknown): Promise<void> {
   if (!(error instanceof SkepError) || !['NotRunning', 'ResourceNotFound'].includes(error.code)) return;
   const { desired } = await findLrp(cli, parseTarget(instance).name);
@@ -165,7 +167,7 @@ async function refuseStopped(cli: Cli, instance: string, error: unknown): Promis
   });
 }
 
-/** The copy is done, so a failure here is none of the command. */
+/** The copy has already succeeded, so an error here must not fail the command. */
 async function tellOthers(cli: Cli, instance: string): Promise<void> {
   const [guid = ''] = instance.split('/');
   const count = new Set((await listInstances(cli, guid).catch(() => [])).map(({ index }) => index)).size;

@@ -1,4 +1,4 @@
-/** Writes files of this machine as a tar. It needs no tar program, and follows no link. */
+/** Packs local files into a tar archive, without an external tar program. Never follows symlinks. */
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, lstat, open, readdir, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,10 +11,10 @@ import type { Tally } from './progress.ts';
 import { type TarHeader } from './read-tar.ts';
 
 export interface Packing {
-  /** Undefined: that of each file. */
+  /** If undefined, each file keeps its owner. */
   readonly owner: Owner | undefined;
   readonly tally: Tally;
-  /** Throws when the container cannot take an entry of this name. */
+  /** Throws if an entry with this name cannot be copied into the container. */
   admit(name: string): void;
 }
 
@@ -63,14 +63,14 @@ function writeEntry(tar: Pack, header: Headers, content?: AsyncIterable<Uint8Arr
   });
 }
 
-/** @param name of the first entry. '': the tar has only the contents of the directory */
+/** @param name the name of the top-level entry. If empty, only the directory's contents are archived */
 export const packTar = (path: string, name: string, packing: Packing): AsyncGenerator<Uint8Array> =>
   packEntries((add) => new Packer(add, packing).add(path, name));
 
 class Packer {
   readonly #addEntry: AddEntry;
   readonly #packing: Packing;
-  /** The first name of each file that has several. */
+  /** The first name seen for each hard-linked file. */
   readonly #linked = new Map<string, string>();
 
   constructor(addEntry: AddEntry, packing: Packing) {
@@ -95,7 +95,7 @@ class Packer {
   }
 
   async #file(path: string, name: string): Promise<void> {
-    // Something else may have taken its place.
+    // The file may have been replaced by a symlink or pipe since the lstat.
     const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     try {
       const stats = await file.stat();
@@ -109,7 +109,7 @@ class Packer {
     }
   }
 
-  /** Exactly as many bytes as the header has announced. */
+  /** Yields exactly the number of bytes declared in the header. */
   async *#content(file: FileHandle, path: string, { size, mtimeMs }: Stats): AsyncGenerator<Uint8Array> {
     const { tally } = this.#packing;
     for (let at = 0; at < size; ) {

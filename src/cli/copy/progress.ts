@@ -1,4 +1,4 @@
-/** Counts what a copy has done, and shows it on a terminal. */
+/** Tracks copy progress and displays it on a terminal. */
 import type { Timer } from '../../base/clock.ts';
 import { formatBytes, plural } from '../../base/core/text.ts';
 import type { Cli } from '../cli.ts';
@@ -9,11 +9,11 @@ const warningsMax = 20;
 
 export class Tally {
   files = 0;
-  /** Of the contents of files. */
+  /** Bytes of file content. */
   bytes = 0;
   /** Known only for a single file. */
   total: number | undefined;
-  /** Replaces the rate while no bytes move. */
+  /** Shown instead of the rate while no data is being transferred. */
   doing: string | undefined;
   /** The copy differs from its source. */
   isPartial = false;
@@ -43,7 +43,7 @@ export function progressLine({ files, bytes, total, doing }: Tally, ms: number):
   return `${amount}, ${doing ?? `${formatBytes(Math.round((1_000 * bytes) / ms))}/s`}`;
 }
 
-/** Afterwards it prints the warnings, also when the work fails. */
+/** Shows progress while `work` runs, then prints the warnings, even if it fails. */
 export async function withProgress<T>(cli: Cli, tally: Tally, work: () => Promise<T>): Promise<T> {
   const { clock, stderr } = cli.io;
   const draw = redrawer(stderr);

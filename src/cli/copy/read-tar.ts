@@ -1,4 +1,4 @@
-/** Reads a tar, and notices when it is cut. tar itself takes an archive that ends between two files for whole. */
+/** Reads a tar archive and detects truncation. tar itself accepts an archive that is truncated between two files. */
 import { Readable } from 'node:stream';
 import { extract, type Headers } from 'tar-stream';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -10,11 +10,11 @@ const endBytes = 2 * blockBytes;
 export type TarHeader = Headers & { readonly pax?: Readonly<Record<string, string>> | null };
 
 export interface TarReader {
-  /** Must read the content to its end. */
+  /** Must consume all of the content. */
   take(header: TarHeader, content: AsyncIterable<Uint8Array>): Promise<void>;
-  /** The error for an archive that is cut or damaged. */
+  /** Creates the error for a truncated or corrupt archive. */
   broken(why: string): SkepError;
-  /** Called before that error, or the error of the source, if no file is cut. */
+  /** Called before that error, or the source's error, is thrown if the archive ends between files. */
   onCutBetweenFiles?(): void;
 }
 
@@ -22,7 +22,7 @@ export async function skip(content: AsyncIterable<Uint8Array>): Promise<void> {
   for await (const _chunk of content) continue;
 }
 
-/** tar-stream says the second when the cut came before the content was asked for. */
+/** tar-stream gives the second message if the archive ends before the content is read. */
 const isEarlyEnd = (error: unknown): boolean =>
   /^(Unexpected end|Stream was destroyed)/.test(messageOf(error));
 
@@ -41,7 +41,7 @@ export async function readTar(source: AsyncIterable<Uint8Array>, reader: TarRead
   let [bytes, entryEnd] = [0, 0];
   let tail: Uint8Array = new Uint8Array();
   let failure: unknown;
-  // The parser still gets all that came before a failure, so that it knows where the cut is.
+  // Defer source errors so that the parser sees all earlier data and can locate the truncation.
   async function* counted(): AsyncGenerator<Uint8Array> {
     try {
       for await (const chunk of source) {
@@ -61,7 +61,7 @@ export async function readTar(source: AsyncIterable<Uint8Array>, reader: TarRead
   try {
     for await (const entry of tar) {
       const { type, size = 0 } = entry.header;
-      // tar-stream would wait for ever for the end of such an entry.
+      // tar-stream would hang on such an entry.
       if (!Number.isSafeInteger(size) || size < 0 || (type === 'directory' && size > 0))
         throw reader.broken('invalid entry size');
       const { offset } = entry as unknown as { readonly offset: number };
@@ -69,7 +69,7 @@ export async function readTar(source: AsyncIterable<Uint8Array>, reader: TarRead
       await reader.take(withPaxValues(entry.header), entry);
     }
   } catch (error) {
-    // Other errors are those of `take`.
+    // Any other error came from `take`.
     if (failure === undefined && error !== damage && !isEarlyEnd(error)) throw error;
     damage ??= error;
   } finally {

@@ -20,14 +20,14 @@ function read(input: Buffer): Promise<Buffer> {
   return buffer(fromInput(cli, { tally: new Tally(), admit: () => undefined, signal: over.signal }));
 }
 
-test('a tar.gz arrives as its tar', async () => {
+test('decompresses a tar.gz', async () => {
   expect(await read(zipped)).toEqual(tar);
 });
 
 test.each([
   ['cut', zipped.subarray(0, 40)],
   ['damaged', Buffer.concat([zipped.subarray(0, 10), Buffer.alloc(40, 0xff)])],
-])('a %s tar.gz is a mistake of the input', async (_how, input) => {
+])('rejects a %s tar.gz as invalid input', async (_how, input) => {
   await expect(read(input)).rejects.toMatchObject({
     code: 'InvalidRequest',
     message: expect.stringContaining('standard input is not a valid tar or tar.gz'),

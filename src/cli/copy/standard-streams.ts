@@ -1,4 +1,4 @@
-/** `-` in `skep cp`: a tar passes through unchanged, and is read on its way to see that it is whole. */
+/** Handles `-` in `skep cp`: streams a tar archive unchanged, while checking that it is complete. */
 import { once } from 'node:events';
 import { PassThrough, pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
@@ -10,7 +10,7 @@ import type { Tally } from './progress.ts';
 import { readTar, type TarHeader } from './read-tar.ts';
 import { brokenArchive } from './unpack.ts';
 
-/** No tar program accepts it as a header. */
+/** Appended to a truncated archive. No tar program accepts it as a header. */
 const cutMark = Buffer.alloc(1_024, 'skep: this archive is incomplete\n');
 
 async function count(tally: Tally, { type }: TarHeader, content: AsyncIterable<Uint8Array>): Promise<void> {
@@ -42,7 +42,7 @@ export function toOutput(cli: Cli, tar: AsyncIterable<Uint8Array>, tally: Tally)
 const brokenInput = (why: string): SkepError =>
   new SkepError('InvalidRequest', `standard input is not a valid tar or tar.gz archive: ${why}`);
 
-/** It throws at the end unless the tar is whole. The signal must abort afterwards. */
+/** The stream fails at the end if the archive is incomplete. The caller must abort the signal afterwards. */
 export function fromInput(
   cli: Cli,
   { tally, admit, signal }: Pick<Packing, 'tally' | 'admit'> & { readonly signal: AbortSignal },

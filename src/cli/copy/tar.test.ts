@@ -1,4 +1,4 @@
-/** Packs and unpacks real files, and archives that a hostile container or a broken line would give. */
+/** Packs and unpacks real files, plus archives that a malicious container or a dropped connection could produce. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -69,7 +69,7 @@ test('a tree keeps its contents, modes, times and links', async () => {
   expect(fs.readlinkSync(at('to/copy/link'))).toBe('/nowhere');
 });
 
-test('an id that is too large for a header of tar travels whole', async () => {
+test('preserves an ID that is too large for a tar header', async () => {
   const owner = { uid: 1_500_000_000, gid: 20 };
   const seen: unknown[] = [];
   await readTar(packTar(at('outside/precious'), 'a', { owner, tally: new Tally(), admit: () => undefined }), {
@@ -79,7 +79,7 @@ test('an id that is too large for a header of tar travels whole', async () => {
   expect(seen).toMatchObject([{ uid: '1500000000', gid: '20' }]);
 });
 
-test('the contents of a directory join what is there, and leave its mode', async () => {
+test('merges contents into an existing directory without changing its mode', async () => {
   fs.mkdirSync(at('to/sub'));
   for (const name of ['to/sub/old', 'to/sub/same']) fs.writeFileSync(at(name), 'old');
   fs.chmodSync(at('to'), 0o750);
@@ -120,7 +120,7 @@ test.each<[string, () => Headers[]]>([
     'a hard link to a link',
     () => [top, link('top/l', at('outside/precious')), link('top/h', 'top/l', 'link')],
   ],
-])('an archive with %s is refused, and writes nothing', async (_, entries) => {
+])('rejects an archive with %s and writes nothing', async (_, entries) => {
   await expect(unpack(chunksOf(await tarOf(...entries())))).rejects.toThrow(
     /outside the destination|EEXIST|hard link/,
   );
@@ -128,7 +128,7 @@ test.each<[string, () => Headers[]]>([
   expect(fs.readFileSync(at('outside/precious'), 'utf8')).toBe('mine');
 });
 
-test('a link that an earlier copy has left is never followed', async () => {
+test('never follows a symlink left by an earlier copy', async () => {
   await unpack(
     chunksOf(await tarOf(top, link('top/dir', at('outside')), link('top/file', at('outside/precious')))),
   );
@@ -161,7 +161,7 @@ test.each([0, 512, 1_000, 1_027, 1_536, 2_560, 3_072])(
 test.each([
   [1_027, false],
   [1_536, true],
-])('a cut after %i bytes is between two files: %s', async (bytes, isBetween) => {
+])('truncation after %i bytes falls between files: %s', async (bytes, isBetween) => {
   let marks = 0;
   const cut = chunksOf((await tarOf(top, { name: 'top/a' }, { name: 'top/b' })).subarray(0, bytes));
   const reader = {
@@ -183,7 +183,7 @@ async function* changing(tar: AsyncIterable<Uint8Array>, change: () => void): As
   }
 }
 
-test('a file that grows is copied as long as it was, and the copy counts as partial', async () => {
+test('copies a growing file at its original size, and marks the copy as partial', async () => {
   fs.writeFileSync(at('from/log'), Buffer.alloc(8 << 20));
   const tally = new Tally();
   await unpack(changing(packed('from/log', tally), () => fs.appendFileSync(at('from/log'), 'more')));
@@ -201,13 +201,13 @@ test('a file that shrinks fails the copy', async () => {
   expect(listed('to')).toEqual([]);
 });
 
-test('the progress has a share only for a single file', () => {
+test('progress shows a percentage only for a single file', () => {
   const tally = Object.assign(new Tally(), { bytes: 3 << 20, files: 2 });
   expect(progressLine(tally, 1_500)).toBe('3M in 2 files, 2M/s');
   expect(progressLine(Object.assign(tally, { total: 4 << 20 }), 1_500)).toContain('(75%)');
 });
 
-test('a directory that takes no files is named, and not the hidden one in it', async () => {
+test("an unwritable destination is reported by its own path, not the staging directory's", async () => {
   const directory = at('outside/precious');
   await expect(unpack(chunksOf(await tarOf(top)), { directory })).rejects.toMatchObject({
     message: `cannot write to ${directory}: not a directory`,

@@ -1,4 +1,4 @@
-/** The two directions of `skep cp`. */
+/** Copies into and out of containers for `skep cp`. */
 import { lstat, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { copyNotices, dataFrameBytes, type FoundPath, tmpfsHint } from '../../api/cells/copy-forward.ts';
@@ -22,7 +22,7 @@ export interface Transfer {
   readonly remote: string;
   readonly local: string;
   readonly followLink: boolean;
-  /** Undefined: that of each file. */
+  /** If undefined, each file keeps its owner. */
   readonly owner: Owner | undefined;
   readonly tally: Tally;
 }
@@ -127,7 +127,7 @@ export async function copyIn(transfer: Transfer, archive?: AsyncIterable<Uint8Ar
       throw withHint(error, state);
     });
     const done = stream.done().catch((error: unknown) => {
-      // Other errors are those of the cell, which knows better.
+      // Other errors come from the cell, which has more accurate details.
       throw error instanceof LostStream ? withHint(error, state) : error;
     });
     await Promise.all([done, sent]).finally(() => over.abort());
@@ -135,7 +135,7 @@ export async function copyIn(transfer: Transfer, archive?: AsyncIterable<Uint8Ar
   });
 }
 
-/** Many small files would be many small frames. */
+/** Batches chunks, so that many small files do not produce many small frames. */
 async function* inFrames(chunks: AsyncIterable<Uint8Array>, onEnd: () => void): AsyncGenerator<Uint8Array> {
   let rest: Uint8Array[] = [];
   let bytes = 0;
@@ -144,7 +144,7 @@ async function* inFrames(chunks: AsyncIterable<Uint8Array>, onEnd: () => void): 
       const piece = chunk.subarray(at, at + dataFrameBytes);
       bytes += piece.length;
       if (bytes < dataFrameBytes / 2) {
-        // A chunk lasts only until the next.
+        // Copy it, because a chunk is only valid until the next one is read.
         rest.push(Buffer.from(piece));
         continue;
       }

@@ -1,7 +1,7 @@
 /**
- * Unpacks a tar from a container. It first goes into a new hidden directory, and moves to its place when it is whole.
- * There, each entry is made anew in a directory that an earlier entry has made. So nothing is written through a link,
- * also where the file system takes two names for the same.
+ * Unpacks a tar archive from a container into a hidden staging directory, then moves it into place once complete. Each
+ * entry is newly created inside a directory that an earlier entry created, so nothing is written through a symlink,
+ * even if the file system treats two names as equal.
  */
 
 import { type Stats, writeFileSync } from 'node:fs';
@@ -29,7 +29,7 @@ import type { Tally } from './progress.ts';
 import { readTar, skip, type TarHeader, type TarReader } from './read-tar.ts';
 
 export interface Unpacking extends Placement {
-  /** The entries do not begin with the name of the source, because it is `/` or ends with `/.`. */
+  /** Entries are not prefixed with the source's name, because the source is `/` or ends with `/.`. */
   readonly isNameless: boolean;
   /** Also keeps the setuid and setgid bits. */
   readonly keepsOwners: boolean;
@@ -47,7 +47,7 @@ const refused = (name: string, why: string, hint?: string): SkepError =>
 export const unpackTar = (source: AsyncIterable<Uint8Array>, unpacking: Unpacking): Promise<void> =>
   unpackEntries(unpacking, (take) => readTar(source, { take, broken: brokenArchive }));
 
-/** When it throws, the target is as it was, unless the error says otherwise. */
+/** On failure the target is unchanged, unless the error says otherwise. */
 export async function unpackEntries(
   unpacking: Unpacking,
   read: (take: TarReader['take']) => Promise<void>,
@@ -82,7 +82,7 @@ export async function lstatIfAny(path: string): Promise<Stats | undefined> {
 class Stage {
   readonly #top: string;
   readonly #unpacking: Unpacking;
-  /** Those that were made, by their path from the top, which is `.`. Parents come first. */
+  /** The directories created so far, keyed by path relative to the root (`.`). Parents come first. */
   readonly #directories = new Map<string, TarHeader | undefined>();
   #topName: string | undefined;
 
@@ -114,7 +114,7 @@ class Stage {
     tally.files += 1;
   }
 
-  /** Throws unless it is the top, or lies in a directory that was made here. */
+  /** Throws unless the entry is the root, or is inside a directory created by this extraction. */
   #relative(name: string): string {
     if (name.includes('\uFFFD'))
       throw refused(
@@ -137,7 +137,7 @@ class Stage {
     const file = await open(path, 'wx', 0o600);
     try {
       for await (const chunk of freeing(content)) {
-        // The command has nothing else to do, and a turn through another thread costs more than the write.
+        // Write synchronously: there is no other work, and a thread pool round trip costs more than the write.
         writeFileSync(file.fd, chunk);
         tally.bytes += chunk.length;
       }
@@ -148,7 +148,7 @@ class Stage {
 
   async #link(name: string, to: string, path: string): Promise<void> {
     const first = join(this.#top, this.#relative(to));
-    // On macOS, a hard link to a symbolic link is one to its target.
+    // On macOS, hard-linking a symlink links to its target.
     if ((await lstatIfAny(first))?.isFile() !== true)
       throw refused(name, 'is a hard link to a file that is not being copied');
     await link(first, path);
@@ -167,7 +167,7 @@ class Stage {
     await merge(this.#top, target, () => Promise.resolve());
     try {
       await merge(this.#top, target, rename);
-      // Last, because a directory without the right to write can be neither filled nor moved.
+      // Apply directory modes last, because a read-only directory cannot be populated or moved.
       for (const [relative, header] of [...this.#directories].reverse()) {
         const isOwn = relative !== '.' || this.#unpacking.name !== '';
         if (header !== undefined && isOwn) await this.#applyMetadata(join(target, relative), header);
@@ -180,7 +180,10 @@ class Stage {
   }
 }
 
-/** Calls `move` for everything that is no directory on both sides. Throws where it may replace nothing. */
+/**
+ * Recurses into paths that are directories on both sides, and calls `move` for the rest. Throws if an existing path
+ * cannot be overwritten.
+ */
 async function merge(
   from: string,
   to: string,

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { redact } from './bundle.ts';
 
-test('every value goes, as it is and as JSON spells it, also inside JSON inside JSON', () => {
+test('redacts values in raw, JSON-escaped and doubly escaped form', () => {
   const value = 'hun"ter\\2\n';
   const log = JSON.stringify({ msg: `exec failed: ${value}`, inner: JSON.stringify({ value }) });
   const text = redact(`${value} ${log}`, [value]);
@@ -10,7 +10,7 @@ test('every value goes, as it is and as JSON spells it, also inside JSON inside 
   expect(JSON.parse(text.slice(text.indexOf('{')))).toMatchObject({ msg: 'exec failed: [removed]' });
 });
 
-test('one value that is part of another leaves nothing of it', () => {
+test('fully redacts a value that contains another', () => {
   expect(redact('key=abcdef-ghijkl', ['abcdef', 'abcdef-ghijkl'])).toBe('key=[removed]');
 });
 
@@ -25,13 +25,13 @@ test.each([
   expect(redact(text, ['1', 'true', '8080'])).toBe(wanted);
 });
 
-test('no value of four characters or more ever remains', () => {
+test('redacts every value of four or more characters', () => {
   const value = fc.string({ minLength: 4, maxLength: 30 }).filter((text) => !/^\d+$/.test(text));
   const values = fc.array(value, { minLength: 1, maxLength: 5 });
   fc.assert(
     fc.property(values, fc.string(), (secrets, around) => {
       const text = redact(around + secrets.join(around) + JSON.stringify(secrets), secrets);
-      // A value that is itself a part of what is put in its place proves nothing.
+      // Skip values that are substrings of the placeholder.
       for (const secret of secrets) {
         if (!'[removed][removed]'.includes(secret))
           expect(text.replaceAll('[removed]', '\u0000')).not.toContain(secret);

@@ -1,9 +1,9 @@
-/** Formats of files that leave a host: the header of a release file, and text without secrets. */
+/** Helpers for files that leave a host: parses release file headers and redacts secrets from text. */
 export interface ReleaseHeader {
   readonly version: string;
   /** Version and checksum: `0.2.0-4f2a91c03b77`. */
   readonly release: string;
-  /** The CPU, as Node names it: `x64`, `arm64`. */
+  /** The CPU architecture, as Node names it: `x64`, `arm64`. */
   readonly arch: string;
 }
 
@@ -26,17 +26,19 @@ export function parseReleaseHeader(text: string): ReleaseHeader | undefined {
 
 const removed = '[removed]';
 
-/** Shorter values, numbers and the words of JSON are no secrets. To remove them would make the text unreadable. */
+/**
+ * Shorter values, small numbers and JSON literals are not secrets, and redacting them would make the text unreadable.
+ */
 const shortestValue = 4;
 const plain = /^(?:true|false|null|\d{1,5})$/;
 
 /**
- * Removes each of the values wherever it stands, and the value of everything that is called a secret.
- * @param values such as every value of every environment
+ * Redacts every occurrence of the given values, and the value of any key that is named like a secret.
+ * @param values for example, all environment variable values
  */
 export function redact(text: string, values: Iterable<string>): string {
   let result = text;
-  // Longest first: one that contains another goes whole.
+  // Longest first, so that a value containing another is fully redacted.
   const known = [...new Set(values)].filter((value) => value.length >= shortestValue && !plain.test(value));
   for (const value of known.sort((a, b) => b.length - a.length)) {
     for (const form of formsOf(value)) if (result.includes(form)) result = result.replaceAll(form, removed);
@@ -44,7 +46,7 @@ export function redact(text: string, values: Iterable<string>): string {
   return result.replace(named, `$1${removed}`).replace(inUrls, `$1${removed}@`);
 }
 
-/** The value as it is, and as JSON writes it, because logs are JSON. */
+/** The raw and JSON-escaped forms of a value, because logs are JSON. */
 function formsOf(value: string): string[] {
   const inJson = JSON.stringify(value).slice(1, -1);
   return inJson === value ? [value] : [value, inJson, JSON.stringify(inJson).slice(1, -1)];

@@ -1,15 +1,15 @@
-/** What each command that takes any name does for each kind of thing. */
+/** Maps commands that accept any name to an action for each kind of resource. */
 import { kindWord, type Named, type NameKind } from '../../api/names.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { shellWord, someOf } from '../../base/core/text.ts';
 
 /**
- * The command that does it, or the hint of a refusal. `LRP` stands for the only LRP on a volume or behind a route, and
+ * The command to run, or the hint to show with an error. `LRP` stands for the only LRP using a volume or route, and
  * `LRPS` for all of them.
  */
 type Deed = string | { readonly hint: string };
 
-/** A change never reaches what the operator did not name. */
+/** Changes only ever apply to resources that the operator named explicitly. */
 const change = (verb: string) => ({
   lrp: `${verb} NAME`,
   app: `-p NAME ${verb} .`,
@@ -117,7 +117,7 @@ export const takesAnyName = (verb: string): verb is AnyNameVerb => Object.hasOwn
 export const kindsOfVerb = (verb: AnyNameVerb): NameKind[] =>
   Object.entries(deeds[verb]).flatMap(([kind, deed]) => (typeof deed === 'string' ? (kind as NameKind) : []));
 
-/** Throws `ResourceNotFound` with a command that fits, if the verb does nothing for such a thing. */
+/** Throws `ResourceNotFound`, suggesting another command, if the verb does not apply to this kind of resource. */
 export function commandFor(verb: AnyNameVerb, { kind, name, index, lrps = [] }: Named): string[] {
   const ofVerb: Partial<Record<NameKind, Deed>> = deeds[verb];
   const show = `for details: skep show ${shellWord(`${kind}:${name}`)}`;

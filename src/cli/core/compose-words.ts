@@ -1,6 +1,6 @@
 /** Habits from Docker, Compose and kubectl: Skep runs the unambiguous ones, and has a hint for the others. */
 
-/** What Compose's flags, such as `-f` and `-p`, before a command say. */
+/** Compose-style flags given before the command, such as `-f` and `-p`. */
 export interface ProjectFlags {
   readonly files: readonly string[];
   readonly envFiles: readonly string[];
@@ -109,7 +109,7 @@ export const pullAlone =
 const grace =
   "set the stop timeout on the service, with stop_grace_period in the Compose file or 'skep update --stop-grace'";
 
-/** By the command and the flag. */
+/** Hints, keyed by command and flag. */
 const flags: Readonly<Record<string, string>> = {
   'build --build-arg': buildArgs,
   'cp --index': oneInstance,
@@ -157,7 +157,7 @@ const own = (table: Readonly<Record<string, string>>, key: string): string | und
 
 export const wayForCommand = (verb: string): string | undefined => own(commands, verb);
 
-/** @param flag as typed, also with `=VALUE` */
+/** @param flag as typed, possibly including `=VALUE` */
 export const wayForFlag = (command: string, flag: string): string | undefined =>
   own(flags, `${command} ${flag.split('=')[0]}`);
 

@@ -6,7 +6,7 @@ const contextWith = (servers: string, learned: string | undefined) =>
   ({ servers: list(servers), learned: learned === undefined ? undefined : list(learned) }) as Context;
 
 test.each([
-  // servers, learned, named by the cluster, answered; then servers and learned
+  // Columns: title, servers, learned, the cluster's list, responding address, expected servers, expected learned.
   ['a new server is added, and a removed one goes', 'a b', 'a b', 'a c', 'a', 'a c', 'a c'],
   ['an address of the user stays', 'vpn a', 'a', 'b', 'b', 'vpn b', 'b'],
   ['it also stays when the cluster has named it for a while', 'a b', 'b', 'a b', 'b', 'b a', 'b'],
@@ -28,7 +28,7 @@ test.each([
   );
 });
 
-test('addresses that the user sets replace the earlier ones, and come first', () => {
+test('manually set addresses replace earlier ones and come first', () => {
   expect(withOwnServers(contextWith('old a b', 'a b'), ['new', 'b'])).toEqual(contextWith('new b a', 'a'));
   expect(withOwnServers(contextWith('a', undefined), ['new'])).toEqual(contextWith('new a', 'a'));
 });

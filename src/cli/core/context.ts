@@ -1,6 +1,6 @@
 /**
- * A context: the addresses of a cluster and one person's certificate for it. `skep user add` writes it, and `skep
- * ctx` keeps it.
+ * A context holds a cluster's addresses and a user's certificate. `skep user add` creates it, and `skep ctx` manages
+ * it.
  */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
@@ -19,14 +19,16 @@ export const contextSchema = z.object({
   clusterId: z.string(),
   /** Addresses of the API. A client tries them in turn. */
   servers: z.array(z.string().min(1)).min(1),
-  /** Those of `servers` that the cluster has named, and may take back. The others are the user's own, and stay. */
+  /**
+   * The `servers` learned from the cluster, which may later remove them. The rest were set by the user and are kept.
+   */
   learned: z.array(z.string()).optional(),
-  /** Logins for the user's `ssh`. The client reaches the servers through the first that works. Absent: directly. */
+  /** SSH destinations to tunnel through; the first that works is used. If absent, the client connects directly. */
   ssh: z.array(z.string().min(1)).min(1).optional(),
   ca: pem,
-  /** The trust epoch (model/auth.ts) when the certificate was made; absent: 0. */
+  /** The trust epoch (model/auth.ts) when the certificate was issued. Defaults to 0. */
   trust: z.number().int().optional(),
-  /** When the certificate ends, and when to renew it; milliseconds since 1970. */
+  /** The certificate's expiry and renewal times, in Unix milliseconds. */
   endsAt: z.number().optional(),
   renewAt: z.number().optional(),
   certificate: pem,
@@ -40,18 +42,18 @@ const ownServers = ({ servers, learned = [] }: Context): string[] =>
   servers.filter((address) => !learned.includes(address));
 
 /**
- * The context with the servers that the cluster has now. The address that has answered stays and comes first, because
- * it may be the only one that works from here.
+ * Updates the context with the cluster's current servers. The address that responded is kept and listed first, because
+ * it may be the only reachable one.
  */
 export function withServers(context: Context, named: readonly string[], answered: string): Context {
-  // Older releases do not note what they have learned.
+  // Older releases did not record which addresses were learned.
   const own = ownServers({ ...context, learned: context.learned ?? [...named] });
   const first = context.servers.filter((address) => address === answered);
   const servers = [...new Set([...first, ...own, ...named])];
   return { ...context, servers, learned: servers.filter((address) => !own.includes(address)) };
 }
 
-/** The context with these addresses in place of those that the user has set before. */
+/** Replaces the context's manually set addresses. */
 export function withOwnServers(context: Context, own: readonly string[]): Context {
   const isLearned = (address: string): boolean => context.learned?.includes(address) ?? true;
   const learned = context.servers.filter((address) => isLearned(address) && !own.includes(address));

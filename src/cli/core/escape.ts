@@ -1,16 +1,16 @@
 /**
- * Makes text safe for a terminal. Otherwise a container could move the cursor, set the title or hide text.
- * `cli.print`, `note`, `warn`, questions, tables and pictures escape by themselves. Escaping twice changes nothing.
+ * Makes text safe for a terminal, so that a container cannot move the cursor, set the title or hide text. `cli.print`,
+ * `note`, `warn`, prompts, tables and progress displays escape automatically. Escaping is idempotent.
  */
 import { withoutModes } from '../../base/core/log-text.ts';
 import { paintCodes } from './format.ts';
 
 /**
- * C0 (with tab and newline), DEL, C1, line separators, halves of characters, marks that change the direction of text,
- * and characters without width: two different names must not look the same. The selectors of emoji are allowed.
+ * C0 (including tab and newline), DEL, C1, line separators, lone surrogates, bidirectional controls, and zero-width
+ * characters, which could make different names look identical. Variation selectors are allowed for emoji.
  */
 const unsafe = /[\p{Cc}\p{Cf}\p{Cs}\u2028\u2029[\p{Default_Ignorable_Code_Point}--\p{Variation_Selector}]]/gv;
-/** In what workloads write, the joiner and the non-joiner stay: emoji are made with the one, Persian with the other. */
+/** Logs keep the zero-width joiner, which emoji need, and the non-joiner, which Persian needs. */
 const unsafeInLog = new RegExp(`[${unsafe.source}--[\\u200c\\u200d]]`, 'gv');
 const escape = '\u001b';
 const sgr = new RegExp(`${escape}\\[[0-9;:]{0,64}m`, 'g');
@@ -20,7 +20,7 @@ export function escapeText(text: string): string {
   return text.replace(unsafe, visible);
 }
 
-/** What a command prints. A string is one line: all its control characters are escaped, also newlines. */
+/** Command output. A plain string is a single line, so all control characters are escaped, including newlines. */
 export type Line = string | { readonly verbatim: string };
 
 /** Marks text that is printed byte for byte: data for programs, and text that the caller has escaped. */
@@ -29,8 +29,8 @@ export const verbatim = (text: string): Line => ({ verbatim: text });
 const layout = new RegExp(`(\n|${escape}\\[(?:0|${Object.values(paintCodes).join('|')})m)`);
 
 /**
- * Keeps newlines and the colours of `cli.paint`, and escapes the rest. It cannot tell whose they are, so users' text in
- * it still needs `escapeText`.
+ * Keeps newlines and `cli.paint` colours, and escapes the rest. It cannot tell where they came from, so untrusted text
+ * still needs `escapeText`.
  */
 export function painted(text: string): Line {
   const parts = text.split(layout).map((part, at) => (at % 2 === 0 ? escapeText(part) : part));
@@ -42,8 +42,8 @@ export const shownText = (line: Line): string =>
   typeof line === 'string' ? escapeText(line) : line.verbatim;
 
 /**
- * For JSON, or YAML whose strings with such characters are in double quotes: writes each such character as `\\u202e`.
- * The data stay the same.
+ * Writes unsafe characters as Unicode escapes, without changing the parsed data. Works for JSON, and for YAML if the
+ * affected strings are double-quoted.
  */
 export function escapeData(text: string): string {
   return text.replace(unsafe, (char) => (char === '\n' ? char : unicodeEscape(char)));
@@ -58,7 +58,7 @@ const unicodeEscape = (char: string): string =>
     (_, i) => `\\u${char.charCodeAt(i).toString(16).padStart(4, '0')}`,
   ).join('');
 
-/** Text of several lines, such as a reason with the output of a check: newlines stay, the rest is escaped. */
+/** Escapes multi-line text, such as health check output, while keeping newlines. */
 export function escapeLines(text: string): string {
   return text
     .split(/\r?\n/)

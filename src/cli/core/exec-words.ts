@@ -1,13 +1,16 @@
-/** Tells the flags of `skep exec` from those of the command that it runs. */
+/** Separates the flags of `skep exec` from those of the command it runs. */
 
-/** Scripts put these behind the command, so they stay Skep's until `--`. Flags that came later do not. */
+/**
+ * Existing scripts put these flags after the command, so Skep handles them anywhere before `--`. This does not apply to
+ * newer flags.
+ */
 const lasting = {
   plain: '-i --interactive -t --tty --no-headers -q --quiet --no-input -y --yes -h --help'.split(' '),
   valued: '--user --server --context -o --output --color'.split(' '),
 };
 
 export interface ExecWords {
-  /** The command stands behind `--`. */
+  /** The reordered arguments, with the command after `--`. */
   readonly words: readonly string[];
   /** Skep's flags that follow the command. */
   readonly taken: readonly string[];
@@ -34,14 +37,17 @@ export function sortExecWords(typed: readonly string[], valued: readonly string[
   return { words: command.length === 0 ? own : [...own, '--', ...command], taken };
 }
 
-/** How many words the flag has with its value. 0: it is none of these. Without `plain`, every flag counts. */
+/**
+ * Returns how many arguments a flag and its value occupy, or 0 if it is not a listed flag. Without `plain`, any flag
+ * matches.
+ */
 function wordsOf(word: string, { plain, valued }: { plain?: string[]; valued: readonly string[] }): number {
   if (!/^-./.test(word)) return 0;
   if (word.startsWith('--')) {
     if (valued.includes(word)) return 2;
     return valued.includes(word.split('=')[0] ?? '') || (plain?.includes(word) ?? true) ? 1 : 0;
   }
-  // Letters share one dash, as in -it. The value of a flag is the rest of the word, or the next word.
+  // Short flags can be combined, as in -it. A value is the rest of the argument, or the next argument.
   for (let at = 1; at < word.length; at++) {
     if (valued.includes(`-${word[at]}`)) return at === word.length - 1 ? 2 : 1;
     if (plain?.includes(`-${word[at]}`) === false) return 0;

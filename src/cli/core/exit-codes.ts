@@ -10,7 +10,7 @@ export const exitCodes = {
   partial: 9,
   cancelled: 10,
   changes: 11,
-  /** For exec and attach: the connection failed, so there is no status of the remote command. */
+  /** For exec and attach: the connection failed, so the remote exit status is unknown. */
   transport: 255,
 } as const;
 
@@ -36,7 +36,7 @@ export function exitCodeOf(code: ErrorCode): number {
   return errorCatalogue[code].exit;
 }
 
-/** The exit status of a program that this signal ended. */
+/** The exit status of a process killed by this signal. */
 export function exitCodeOfSignal(signal: number): number {
   return 128 + signal;
 }

@@ -1,10 +1,10 @@
-/** Ages, amounts, times and colours for people. */
+/** Formats ages, amounts, times and colours for display. */
 
 import { exactSpan } from '../../base/core/words.ts';
 
 export type ColourMode = 'auto' | 'always' | 'never';
 
-/** The flag counts first, then NO_COLOR, then FORCE_COLOR or CLICOLOR_FORCE, then whether it is a terminal. */
+/** Precedence: the flag, NO_COLOR, FORCE_COLOR or CLICOLOR_FORCE, then TTY detection. */
 export function usesColour(
   mode: ColourMode,
   env: Readonly<Record<string, string | undefined>>,
@@ -22,7 +22,7 @@ export type Colour = keyof typeof paintCodes;
 
 export type Paint = (colour: Colour, text: string) => string;
 
-/** Colours text, or leaves it as it is. */
+/** Returns a function that colours text if colour is enabled. */
 export function painter(isOn: boolean): Paint {
   return (colour, text) => (isOn ? `\u001b[${paintCodes[colour]}m${text}\u001b[0m` : text);
 }
@@ -42,7 +42,7 @@ const minute = 60 * second;
 const hour = 60 * minute;
 const day = 24 * hour;
 
-/** `exactSpan`, cut to the two largest units, and with days: `45s`, `3m20s`, `2h5m`, `4d3h`. */
+/** Like `exactSpan`, but supports days and keeps only the two largest units: `45s`, `3m20s`, `2h5m`, `4d3h`. */
 export function formatDuration(ms: number): string {
   const step = ms < hour ? second : ms < day ? minute : hour;
   const whole = Math.max(0, ms - (ms % step));
@@ -55,7 +55,10 @@ export function formatAge(at: number, now: number): string {
   return formatDuration(now - at);
 }
 
-/** `2026-11-21T18:45:06.123Z`, or without the zone in local time shifted by `offsetMinutes` (as Date's). */
+/**
+ * Formats as `2026-11-21T18:45:06.123Z`, or as local time without a zone if `offsetMinutes` (as from
+ * `getTimezoneOffset`) is given.
+ */
 export function formatTime(at: number, offsetMinutes: number | undefined): string {
   if (offsetMinutes === undefined) return new Date(at).toISOString();
   return new Date(at - offsetMinutes * minute).toISOString().slice(0, -1);

@@ -1,6 +1,6 @@
 /**
- * In a followed repository, passwords come from the cluster. The reader gets a mark in place of each value, so the file
- * is read as `skep up` reads it with that variable set. The secret that holds a mark then keeps its stored value.
+ * In Git deployments, passwords come from the cluster. The reader gets a placeholder for each value, so the file parses
+ * as it would in `skep up` with that variable set. A secret that holds a placeholder keeps its stored value.
  */
 import type { ApplicationSpec } from '../../model/application.ts';
 import { holdsPassword, innerPassword, isPassword, spelledPasswords } from '../../model/passwords.ts';
@@ -13,7 +13,7 @@ import { distinct, Location, walk } from '../translate/location.ts';
 const sign = 'skep0stored0';
 const markOf = (variable: string): string => `${sign}${variable}0end`;
 
-/** @param envTexts the env files of the repository. Their values count, unless they are passwords */
+/** @param envTexts the repository's env files, whose values take precedence unless they are passwords */
 export function marksFor(stored: readonly string[], envTexts: readonly string[]): Record<string, string> {
   const lines = envTexts.flatMap((text) => [...text.matchAll(/^[ \t]*(?:export )?(\w+)[ \t]*[=:](.*)/gm)]);
   const inGit = lines.flatMap(([, name = '', value = '']) =>
@@ -28,7 +28,7 @@ const isMarked = (text: string): boolean => text.includes(sign);
 
 const isCommand = (path: Path): boolean => ['command', 'entrypoint', 'healthcheck'].includes(`${path[2]}`);
 
-/** Refuses passwords that stand in the repository, and stored values that would be needed in the clear. */
+/** Rejects passwords committed to the repository, and stored values that would be needed in plaintext. */
 export function passwordFindings({ project, sources }: Reading): Finding[] {
   const findings: Finding[] = [];
   const top = new Location(sources, findings);
@@ -38,7 +38,7 @@ export function passwordFindings({ project, sources }: Reading): Finding[] {
       `This password is stored in Git. Use \${${name}} here, and store it as a secret: skep secret set ${project.name}_${name}. If it is not a password, add ${name} to x-skep.plain.`,
     );
   walk(project.services, ['services'], (value, path) => {
-    // A flag and its password are two words.
+    // Check the whole command, since a flag and its password are separate arguments.
     if (Array.isArray(value) && value.every((word) => typeof word === 'string') && isCommand(path)) {
       const isExcused = [...plain, ...stored].some(
         (name) =>
@@ -77,7 +77,7 @@ export function passwordFindings({ project, sources }: Reading): Finding[] {
   return distinct(findings);
 }
 
-/** @param decode gives the text of base64 */
+/** @param decode decodes base64 to text */
 export function withoutMarks(
   spec: ApplicationSpec,
   stored: readonly string[],
@@ -97,6 +97,6 @@ export function withoutMarks(
   return { spec: { ...spec, secrets }, misplaced };
 }
 
-/** A message may quote a value. */
+/** Replaces placeholders with variable names, since a message may quote a value. */
 export const withVariableNames = (text: string): string =>
   text.replace(new RegExp(`${sign}(\\w+?)0end`, 'g'), (_mark, name: string) => `\${${name}}`);

@@ -1,6 +1,6 @@
 /**
- * The Compose file of an application as text that an operator edits. It stands for what runs, wherever the editor was started.
- * So it gets no variable and no file from this machine.
+ * An application's Compose file for editing. It represents the running application regardless of the working directory,
+ * so it uses no local variables or files.
  */
 
 import type { ApplicationSpec } from '../../model/application.ts';
@@ -23,7 +23,7 @@ export const fileOf = (spec: ApplicationSpec): string => head + exportApplicatio
 const file = 'compose.yaml';
 const why = "local files are not available when editing a deployed application. Use 'skep up' instead";
 
-/** An empty value in the place of a password or a tag would be such a surprise. */
+/** Rejects unset variables, which would otherwise silently blank a password or a tag. */
 function refuseUnset(finding: Finding): Finding {
   if (finding.isUnset !== true) return finding;
   const text =
@@ -78,7 +78,7 @@ export function readFile(
 
 export const findingText = ({ key, text }: Finding): string => (key === '' ? text : `${key}: ${text}`);
 
-/** Each with the index of its line. */
+/** Returns the errors, each with its zero-based line index. */
 export const refusalsOf = (findings: readonly Finding[]) =>
   findings
     .filter(({ severity }) => severity === 'refused')

@@ -16,7 +16,7 @@ services:
 volumes: {data: }`;
 const spec = specOf(translated(file));
 
-test('the file has the keys of Compose, and the names of the secrets', () => {
+test('exports standard Compose keys and secret names', () => {
   expect(exportApplication(spec)).toBe(`name: shop
 x-skep:
   stored:
@@ -65,7 +65,7 @@ test.each<Partial<DesiredLrpInput>>([
   { labels: { 'traefik.enable': 'true' }, annotation: '$x', routes: { a: [] }, entrypoint: [] },
   // No Compose file may mount two things at one path.
   { tmpfs: [{ path: '/data' }] },
-])('what somebody changed by hand stays: %j', (change) => {
+])('preserves a manual change: %j', (change) => {
   const services = spec.services.map((service) => ({ ...service, lrp: { ...service.lrp, ...change } }));
   const secrets =
     change.secrets === undefined
@@ -87,7 +87,7 @@ test('a volume keeps its driver, its name in Docker and its standby copy', () =>
   expect(specOf(translated(exportApplication(before))).volumes).toEqual(before.volumes);
 });
 
-test('an LRP that no file made becomes a service with its name, limits and secrets', () => {
+test('exports a standalone LRP as a service with its name, limits and secrets', () => {
   const asked = { guid: 'Cache', domain: 'shop', image: 'redis', secrets: [{ name: 'pw', version: 3 }] };
   const text = exportLrps('shop', [desireLrp(desiredLrpSpecSchema.parse(asked), 0, 'epoch')]);
   const back = specOf(translated(text));
@@ -99,7 +99,7 @@ test('an LRP that no file made becomes a service with its name, limits and secre
   expect(back.secrets).toEqual([{ kind: 'secret', name: 'pw', external: true }]);
 });
 
-test('the versions of secrets that run do not get into the file', () => {
+test('omits pinned secret versions', () => {
   const services = spec.services.map(({ lrp, ...service }) => ({
     ...service,
     lrp: { ...lrp, secrets: lrp.secrets?.map((use) => ({ ...use, version: 4 })) },
@@ -107,12 +107,12 @@ test('the versions of secrets that run do not get into the file', () => {
   expect(exportApplication({ ...spec, services })).toBe(exportApplication(spec));
 });
 
-test('a service that was scaled down below its canary has a file', () => {
+test('omits the canary of a service that was scaled below it', () => {
   const services = spec.services.map((service) => ({ ...service, lrp: { ...service.lrp, instances: 1 } }));
   expect(exportApplication({ ...spec, services })).not.toContain('canary');
 });
 
-test('the options of a route survive an export, and its own login service keeps its name', () => {
+test("preserves route options and the name of the application's forward auth service", () => {
   const withLogin = (login: string) =>
     translated(`
 services:

@@ -1,6 +1,6 @@
 /**
- * Writes an application as a Compose file. It reads its own result back, and puts whatever differs under `x-skep`. So
- * `skep up` of the file changes nothing, also after somebody changed an LRP by hand.
+ * Exports an application as a Compose file. Parses the result again and puts any differences under `x-skep`, so `skep
+ * up` with the file is a no-op even after manual changes.
  */
 
 import { Document, Scalar, visit } from 'yaml';
@@ -32,7 +32,8 @@ type Data = Record<string, unknown>;
 export function exportApplication(running: ApplicationSpec): string {
   const spec = { ...running, services: running.services.map(withoutPins).map(withoutLargeCanary) };
   let problem = '';
-  // Compose has no valid keys for some LRPs that were changed by hand. Then `x-skep` says all but the image.
+  // Some manual changes cannot be expressed in Compose keys. Fall back to a minimal service with the rest under
+  // `x-skep`.
   for (const keysOf of [composeService, bareService]) {
     let text = yamlOf(fileOf(spec, keysOf));
     let read = readBack(text);
@@ -50,22 +51,22 @@ export function exportApplication(running: ApplicationSpec): string {
 }
 
 /**
- * The server chooses versions and digests. Under `x-skep`, the list of secrets would override every password that somebody
- * adds to the file.
+ * Drops versions and digests, which the server chooses. They would put the secret list under `x-skep`, overriding any
+ * password added to the file.
  */
 function withoutPins(service: ApplicationService): ApplicationService {
   const sidecars = service.lrp.sidecars?.map(({ imageDigest: _digest, ...sidecar }) => sidecar);
   return { ...service, lrp: withoutVersions({ ...service.lrp, ...(sidecars && { sidecars }) }) };
 }
 
-/** After somebody scaled a service down by hand, `skep up` would refuse its canary. */
+/** Drops a canary that `skep up` would reject after a manual scale-down. */
 function withoutLargeCanary(service: ApplicationService): ApplicationService {
   const { canary = -1, ...update } = service.update;
   const { instances, everyCell, autoscale } = service.lrp;
   return canary < instances || everyCell || autoscale ? service : { ...service, update };
 }
 
-/** LRPs that no file made, as the services that `skep up` would make in their place. */
+/** Exports standalone LRPs as the equivalent Compose services. */
 export function exportLrps(name: string, lrps: readonly DesiredLrp[]): string {
   const services = lrps.map((desired) => {
     const asked = Object.entries(desired).filter(([field]) =>
@@ -90,8 +91,8 @@ const isComplete = ({ services }: ApplicationSpec, read: ApplicationSpec): boole
   services.every((service) => isSame(extraOf(service, read), { lrp: {} }));
 
 /**
- * Other programs read YAML 1.1, where `no` is false. Text beyond ASCII may look like a mistake without quotes. The
- * package `yaml` loses the spaces of a text that has only blank lines, unless it has quotes.
+ * Stays compatible with YAML 1.1, where `no` is false. Quotes non-ASCII text, which could look like a mistake, and
+ * whitespace-only text, which the `yaml` package would otherwise mangle.
  */
 function yamlOf(data: unknown): string {
   const document = new Document(data, { compat: 'yaml-1.1' });
@@ -113,7 +114,7 @@ const reloadOf = (container: SecretUser): Data =>
 
 function bareService(service: ApplicationService): Data {
   const { image, depends_on, secrets, configs } = composeService(service);
-  // A canary is refused without more instances than it takes.
+  // A canary requires more replicas than its own count.
   const { canary } = service.update;
   return { image, depends_on, secrets, configs, deploy: canary && { replicas: canary + 1 } };
 }
@@ -124,7 +125,7 @@ function readBack(text: string): Pick<ReturnType<typeof translate>, 'spec' | 'fi
   return reading === undefined ? { findings } : translate(reading, new Map());
 }
 
-/** @param before what the file gave without corrections */
+/** @param before the result of parsing the file without `x-skep` corrections */
 function fileOf(
   spec: ApplicationSpec,
   keysOf: (service: ApplicationService) => Data,
@@ -272,7 +273,7 @@ function extraOf(
   read: ApplicationSpec | undefined,
 ): { update?: Data; lrp: Data } {
   const got = read?.services.find(({ name }) => name === wanted.name);
-  // Skep counts the instances of such an LRP itself.
+  // Skep manages a per-host LRP's instance count.
   const lrp: Data = differences({ ...wanted.lrp, ...(wanted.lrp.everyCell && { instances: 1 }) }, got?.lrp);
   for (const name of ['placement', 'service'] as const)
     if (isObject(lrp[name])) lrp[name] = differences(lrp[name], got?.lrp[name]);
@@ -300,7 +301,7 @@ const inOrder = (value: unknown): string | undefined =>
   );
 const isSame = (a: unknown, b: unknown): boolean => inOrder(a) === inOrder(b);
 
-/** Data in which an empty list or map means something. */
+/** Marks data whose empty lists and maps must be preserved. */
 class Kept {
   readonly data: object;
 

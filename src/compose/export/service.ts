@@ -1,4 +1,4 @@
-/** An LRP in the keys of a Compose service, as far as they reach. */
+/** Converts an LRP to a Compose service, as far as Compose keys allow. */
 
 import { goDuration } from '../../base/core/words.ts';
 import type { ApplicationService } from '../../model/application.ts';
@@ -10,7 +10,7 @@ import type { SecretUse } from '../../model/secret.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
 
-/** Text in which a variable is meant as one. In all other text, the export doubles each `$`. */
+/** Text whose variables should be interpolated. In all other text, the export escapes `$`. */
 export class Interpolated {
   readonly text: string;
 
@@ -36,7 +36,7 @@ export function composeService({
   update,
   dependsOn,
 }: ApplicationService): Record<string, unknown> {
-  // No definition holds a zero byte, so it can mark the places of variables.
+  // Definitions never contain NUL bytes, so they can delimit variables.
   const marks = new Map(variablesOf(withoutSidecars(lrp)).map((ref) => [ref, `\0${ref}\0`]));
   const text = (plain: string): Interpolated => {
     const pieces = fillReferences(plain, marks).split('\0');
@@ -97,7 +97,7 @@ function restartOf({ completes, restart, noRestart, service }: DesiredLrpSpec): 
   if (completes === undefined) return 'unless-stopped';
   if (noRestart) return 'no';
   if (completes === 'must' && restart === undefined) return undefined;
-  // With `deploy`, its restart policy has the number.
+  // With `deploy`, the attempt count goes in `restart_policy` instead.
   const attempts = service?.nameInstances ? undefined : restart?.maxAttempts;
   return attempts === undefined ? 'on-failure' : `on-failure:${attempts}`;
 }
@@ -150,7 +150,7 @@ function networkKeys(name: string, lrp: DesiredLrpSpec): Record<string, unknown>
     expose: open?.map(({ port, protocol }) => `${port}${suffix(protocol)}`),
     network_mode: networkMode ?? (lrp.innerNetworks && all.length === 0 ? 'bridge' : undefined),
     networks: networkMode === undefined && all.length > 0 ? Object.fromEntries(all) : undefined,
-    // Without an inner network, only this gives a name in the application.
+    // Without an inner network, `container_name` is the only way to set an alias.
     container_name: inner.length === 0 ? own[0] : undefined,
     hostname: lrp.hostname,
     domainname: lrp.domainname,

@@ -1,4 +1,4 @@
-/** Writes running containers as Compose files. The engine mixes in what the image says, so that is taken out again. */
+/** Converts running containers to Compose files, removing the image defaults that the engine merges in. */
 import {
   cpus,
   type Data,
@@ -23,13 +23,13 @@ import {
 } from './engine.ts';
 
 export interface DockerFacts {
-  /** Only plain ones, also those that have ended. */
+  /** Plain containers only, including stopped ones. */
   readonly containers: readonly Container[];
-  /** By id. */
+  /** Keyed by image ID. */
   readonly images: ReadonlyMap<string, ContainerConfig>;
   readonly networks: readonly Network[];
   readonly volumes: readonly EngineVolume[];
-  /** Undefined: this host is no cell. */
+  /** Undefined if this host is not a cell. */
   readonly cellId: string | undefined;
 }
 
@@ -98,7 +98,7 @@ function configOf(draft: Draft, key: string, container: Container, image: Contai
     image: Image,
     container_name: isNumbered || nameOf(container) === key ? undefined : nameOf(container),
     entrypoint: hasEntrypoint ? (Entrypoint?.[0] ? Entrypoint : none) : undefined,
-    // Another entrypoint does not get the command of the image.
+    // Overriding the entrypoint discards the image's command, so write it out.
     command: hasEntrypoint ? Cmd : own(Cmd, image.Cmd),
     hostname:
       container.Id.startsWith(Hostname ?? '') || /^(host$|container:)/.test(NetworkMode ?? '')
@@ -120,7 +120,7 @@ function configOf(draft: Draft, key: string, container: Container, image: Contai
   };
 }
 
-/** Settings that Compose only calls by another name. */
+/** Settings that map directly to a Compose key. */
 const renamed: Readonly<Record<string, string>> = {
   CapAdd: 'cap_add',
   CapDrop: 'cap_drop',
@@ -148,7 +148,7 @@ const renamed: Readonly<Record<string, string>> = {
   StorageOpt: 'storage_opt',
   Sysctls: 'sysctls',
 };
-/** Other parts of the file have these, or the engine sets them by itself. */
+/** Settings handled elsewhere or set automatically by the engine. */
 const handled =
   'Binds Mounts VolumesFrom NetworkMode AutoRemove ConsoleSize MaskedPaths ReadonlyPaths CgroupnsMode ContainerIDFile'.split(
     ' ',
@@ -236,7 +236,7 @@ function networksOf(draft: Draft, key: string, container: Container, facts: Dock
   return { networks: Object.fromEntries(uses) };
 }
 
-/** A volume without a name keeps the one that Docker drew for it, so it is adopted too. */
+/** Anonymous volumes keep their generated Docker names, so they are adopted too. */
 function mountsOf(draft: Draft, key: string, { Mounts, HostConfig }: Container, facts: DockerFacts) {
   const [volumes, secrets]: [Data[], Data[]] = [[], []];
   let hasFolder = false;
@@ -265,7 +265,7 @@ function mountsOf(draft: Draft, key: string, { Mounts, HostConfig }: Container, 
   return { volumes, secrets, hasFolder };
 }
 
-/** Compose notes them as `db:service_healthy:false,cache:service_started:false`. */
+/** Compose stores dependencies in a label, as `db:service_healthy:false,cache:service_started:false`. */
 function dependenciesOf({ Config }: Container, running: ReadonlyMap<string, unknown>): Data {
   const all = (Config.Labels?.['com.docker.compose.depends_on'] ?? '')
     .split(',')

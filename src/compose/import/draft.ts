@@ -1,4 +1,4 @@
-/** A Compose file while it is written from what an engine says, and the pieces that services and containers share. */
+/** Builds a Compose file from engine data. Shared by the Swarm and container importers. */
 import { stringify } from 'yaml';
 import { cut, isObject } from '../translate/location.ts';
 import {
@@ -17,18 +17,18 @@ export type Data = Record<string, unknown>;
 export interface ImportedFile {
   readonly application: string;
   readonly text: string;
-  /** What the file cannot say, or says in another way. */
+  /** Notes on settings that were omitted or changed. */
   readonly notes: readonly string[];
-  /** Files that it names, relative to its directory. */
+  /** Files referenced by the Compose file, relative to its directory. */
   readonly others: readonly { readonly path: string; readonly base64: string }[];
   readonly externalNetworks: readonly string[];
 }
 
-/** An empty list or map that must be written, because it means something. */
+/** Marks an empty value that must be written out. */
 export const none = Symbol('none');
 
 export class Draft {
-  /** As Docker knows it. */
+  /** The stack's name in Docker. */
   readonly stack: string;
   readonly name: string;
   readonly sections: Record<'services' | 'networks' | 'volumes' | 'secrets' | 'configs', Map<string, Data>> =
@@ -47,7 +47,7 @@ export class Draft {
     this.name = applicationOf(stack);
   }
 
-  /** Names the fields that have a value, unless it is the usual one. */
+  /** Adds a note for each omitted field that has a non-default value. */
   unwritten(who: string, fields: object | undefined, usual: Readonly<Data> = {}): void {
     for (const [field, value] of Object.entries(fields ?? {})) {
       const fine = Object.hasOwn(usual, field) ? usual[field] : [];
@@ -56,7 +56,7 @@ export class Draft {
     }
   }
 
-  /** Declares it under a key that no other has, and returns the key. */
+  /** Declares a top-level resource under a unique key, and returns the key. */
   declare(section: 'networks' | 'volumes' | 'secrets' | 'configs', name: string, fields: Data): string {
     const all = this.sections[section];
     const baseKey =
@@ -74,7 +74,7 @@ export class Draft {
     }
   }
 
-  /** @param isShared services of other stacks are on it */
+  /** @param isShared whether services from other stacks use the network */
   network(
     { Name, Driver, Internal, Attachable, Options }: Network,
     isOwn: boolean,
@@ -95,7 +95,7 @@ export class Draft {
     return this.declare('networks', Name, isOwn ? own : { external: true });
   }
 
-  /** @param volumes what this host's engine knows */
+  /** @param volumes the volumes known to this host's engine */
   mount(who: string, mount: EngineMount, volumes: readonly EngineVolume[]): Data {
     const {
       Type: type,
@@ -150,7 +150,7 @@ export class Draft {
 const isNothing = (value: unknown): boolean =>
   !value || (typeof value === 'object' && Object.values(value).every(isNothing));
 
-/** Without what is absent or empty, and with `$` as Compose wants it. */
+/** Drops absent and empty values, and escapes `$` for Compose. */
 function written(value: unknown): unknown {
   if (value === none) return [];
   if (typeof value === 'string') return value.replaceAll('$', () => '$$');
@@ -163,7 +163,7 @@ function written(value: unknown): unknown {
 
 const emptyMap = {};
 
-/** A network of a service. */
+/** Builds an entry for a service's `networks`. */
 export const networkUse = (aliases: readonly string[], more?: Data): Data =>
   aliases.length === 0 && more === undefined ? emptyMap : { aliases, ...more };
 
@@ -175,7 +175,7 @@ export const duration = (ns: number | undefined): string | undefined =>
 
 export const cpus = (nano: number | undefined): string | undefined => (nano ? `${nano / 1e9}` : undefined);
 
-/** A name without a value would take one from the shell, so it is left out, as the engine does. */
+/** Skips names without a value, as the engine does. Compose would fill them from the shell. */
 export const environmentOf = (lines: readonly string[]): Data =>
   Object.fromEntries(lines.filter((line) => line.includes('=')).map((line) => cut(line, '=')));
 
@@ -200,7 +200,7 @@ export const healthcheckOf = (check: Healthcheck = {}): Data => ({
 export const ulimitsOf = (all: readonly Ulimit[] | null | undefined): Data =>
   Object.fromEntries((all ?? []).map(({ Name, Soft, Hard }) => [Name, { soft: Soft, hard: Hard }]));
 
-/** Two names in Docker may give one name of an application. The second must not take the file of the first. */
+/** Detects Docker names that map to the same application name, and would overwrite each other's file. */
 export function refuseTwins(stacks: readonly string[]): string | undefined {
   const twins = [...Map.groupBy(stacks, applicationOf).values()].find((all) => all.length > 1);
   return (

@@ -1,7 +1,7 @@
-/** What Docker's API says, as far as Skep reads it. Durations are nanoseconds. */
+/** The parts of Docker's API types that Skep reads. Durations are in nanoseconds. */
 
 export type Labels = Readonly<Record<string, string>>;
-/** The engine has more fields. Those that Skep does not write are named. */
+/** The engine may return more fields. Those that Skep does not import are reported. */
 type Open<T> = Readonly<Partial<T>>;
 type List<T> = readonly T[] | null;
 
@@ -120,7 +120,7 @@ export interface SwarmService {
   readonly ID: string;
   readonly Version: { readonly Index: number };
   readonly Spec: ServiceSpec;
-  /** With the ports that Swarm has chosen. */
+  /** Includes the ports that Swarm assigned. */
   readonly Endpoint?: Open<{ Ports: List<SwarmPort> }>;
 }
 
@@ -152,7 +152,7 @@ export type Network = { readonly Id: string; readonly Name: string } & Open<{
 
 export type EngineVolume = { readonly Name: string } & Open<{ Driver: string; Options: Labels | null }>;
 
-/** Of a container, or of an image. */
+/** The config of a container or an image. */
 export type ContainerConfig = Open<{
   Image: string;
   Hostname: string;
@@ -192,7 +192,7 @@ export type HostConfig = Open<{
 
 export interface Container {
   readonly Id: string;
-  /** With a slash in front. */
+  /** Has a leading slash. */
   readonly Name: string;
   /** The id of its image. */
   readonly Image: string;
@@ -219,7 +219,7 @@ export interface Swarm {
   readonly nodes: readonly SwarmNode[];
 }
 
-/** A cell, and what its engine calls itself. */
+/** A cell with its engine's hostname and Swarm node ID. */
 export interface CellNode {
   readonly cellId: string;
   readonly hostname: string;
@@ -231,13 +231,13 @@ export const nameOf = ({ Name }: Container): string => Name.replace(/^\//, '');
 export const attachmentsOf = ({ TaskTemplate, Networks }: ServiceSpec): readonly Attachment[] =>
   TaskTemplate.Networks ?? Networks ?? [];
 
-/** The name in the stack's file. */
+/** Strips the stack prefix to get the key used in the stack file. */
 export const keyIn = (stack: string, name: string): string =>
   name.startsWith(`${stack}_`) && /^[a-z\d]/i.test(name.slice(stack.length + 1))
     ? name.slice(stack.length + 1)
     : name;
 
-/** A name that an application can have. */
+/** Converts a name to a valid application name. */
 export const applicationOf = (name: string): string =>
   name
     .toLowerCase()
@@ -248,14 +248,14 @@ export const applicationOf = (name: string): string =>
 /** A service outside of any stack is an application of its own. */
 export const stackOf = ({ Name, Labels }: ServiceSpec): string => Labels?.[stackLabel] ?? Name;
 
-/** So is a container outside of any project. */
+/** A container outside any project is its own application. */
 export const projectOf = (container: Container): string =>
   container.Config.Labels?.[projectLabel] ?? nameOf(container);
 
 export const serviceOf = (container: Container): string =>
   container.Config.Labels?.[serviceLabel] ?? nameOf(container);
 
-/** False: it belongs to Swarm or Skep, or `docker compose run` made it. */
+/** False for containers created by Swarm, Skep or `docker compose run`. */
 export const isPlainContainer = (labels: Labels | null | undefined): boolean =>
   labels?.['com.docker.swarm.task.id'] === undefined &&
   labels?.['skep.cluster'] === undefined &&

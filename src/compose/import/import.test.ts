@@ -37,7 +37,7 @@ const facts: SwarmFacts = {
   cells: [{ cellId: 'host-b', hostname: 'b.example.com', nodeId: 'b' }],
 };
 
-test('a stack is read back as Swarm has it, and what is missing is named', () => {
+test('imports a Swarm stack faithfully and notes what was omitted', () => {
   const { text, notes, others, externalNetworks } = importStack(facts, 'shop');
   expect(readingOf(readTexts(text)).project.services['db']).toMatchObject({
     environment,
@@ -69,7 +69,7 @@ test('a secret is read only from a container on a cell', () => {
   ]);
 });
 
-test('a container is written without what its image says, and with its volume that has no name', () => {
+test('imports a container without its image defaults, and with its anonymous volume', () => {
   const image = {
     Env: ['PATH=/bin'],
     Cmd: ['serve'],
@@ -110,7 +110,7 @@ test('a container is written without what its image says, and with its volume th
   ]);
 });
 
-test('a container with the network of another is read back as a sidecar', () => {
+test("imports a container that shares another's network as a sidecar", () => {
   const containers = [
     oldContainer('vpn', { Id: 'v' }),
     oldContainer('torrent', { Id: 't', HostConfig: { NetworkMode: 'container:v' } }),
@@ -124,7 +124,7 @@ test('a container with the network of another is read back as a sidecar', () => 
   ]);
 });
 
-test('both files say so when a container has the network of one in another file', () => {
+test('adds a note to both files when containers in different files share a network', () => {
   const plain = (name: string, HostConfig = {}) => ({
     ...oldContainer(name, { Id: `id-${name}`, Name: `/${name}`, HostConfig }),
     Config: { Image: 'x' },

@@ -1,4 +1,6 @@
-/** Writes the services of a Swarm as stack files. The engine has only what the operator said, and nothing of the image. */
+/**
+ * Converts Swarm services to stack files. Service specs contain only the operator's settings, with no image defaults.
+ */
 
 import { shellWord } from '../../base/core/text.ts';
 import {
@@ -159,7 +161,7 @@ function reachOf(draft: Draft, key: string, { Spec, Endpoint }: SwarmService, fa
   let mode: string | undefined;
   const networks = attachmentsOf(Spec).flatMap(({ Target, Aliases }) => {
     const network = facts.networks.find(({ Id, Name }) => Id === Target || Name === Target);
-    // A manager lists the networks of one host under other ids than those that services have for them.
+    // A manager lists host-local networks under different IDs from those in service specs.
     if (network === undefined)
       draft.notes.add(`${key}: network ${Target} was omitted because it was not found on this host.`);
     else if (network.Name === 'host') mode = 'host';
@@ -191,7 +193,7 @@ function reachOf(draft: Draft, key: string, { Spec, Endpoint }: SwarmService, fa
   return { network_mode: mode, networks: Object.fromEntries(networks), ports };
 }
 
-/** Swarm fills in its defaults when a service is updated, and they say nothing about what the operator wants. */
+/** Omits the defaults that Swarm fills in on update, since the operator did not choose them. */
 const updateOf = (config: UpdateConfig = {}): Data => ({
   parallelism: config.Parallelism === 1 ? undefined : config.Parallelism,
   delay: duration(config.Delay),
@@ -231,7 +233,7 @@ function deployOf(draft: Draft, key: string, spec: ServiceSpec): Data {
   };
 }
 
-/** Skep knows a host by the name of its cell, and has labels of its own. */
+/** Translates placement rules, since Skep identifies hosts by cell name and has its own labels. */
 function placementOf(draft: Draft, key: string, { Spec }: SwarmService, { cells, nodes }: SwarmFacts): Data {
   const { Constraints, Preferences, MaxReplicas } = Spec.TaskTemplate.Placement ?? {};
   const spreads = (Preferences ?? []).flatMap(({ Spread }) => Spread?.SpreadDescriptor ?? []);
@@ -263,7 +265,7 @@ function placementOf(draft: Draft, key: string, { Spec }: SwarmService, { cells,
 
 export interface SwarmSecret {
   readonly name: string;
-  /** The running containers that have it, on cells of Skep. */
+  /** Running containers on Skep cells that have the secret. */
   readonly holders: readonly {
     readonly cellId: string;
     readonly container: string;

@@ -75,7 +75,7 @@ test.each<[Texts, RegExp]>([
   ['x-a: &a [*a]', /the anchor that contains it/],
 ])('refuses %j', (texts, reason) => expect(refusals(texts)[0]).toMatch(reason));
 
-test('all mistakes of a file are named at once, in the order of their lines', () => {
+test("reports all of a file's errors at once, in line order", () => {
   const lines = refusals(file('portz: []\nuser: ${A\ntty: maybe\nimage: b')).map(
     (text) => text.split(' ')[0],
   );
@@ -96,7 +96,7 @@ test.each([
   expect(findings[0]?.text).not.toContain('hunter2');
 });
 
-describe('what multiplies itself is refused', () => {
+describe('rejects input that expands excessively', () => {
   const includes = Array.from({ length: 40 }, (_, n) => [
     `${n}.yml`,
     `include: [${n + 1}.yml, {path: ${n + 1}.yml, project_directory: .}]`,
@@ -129,7 +129,7 @@ describe('properties', () => {
   const settings = { seed: 18, numRuns: 150 };
   const awkward = fc.string({ unit: fc.constantFrom(...'ab1 .-$"\'\\#:={}&;é\n\t'.split('')) });
 
-  test('any value arrives unchanged, from an env file and as a word of a command', () => {
+  test('preserves any value from an env file or in a command argument', () => {
     const property = fc.property(awkward, (value) => {
       const quoted = `"${value.replace(/["\\]/g, '\\$&')}"`;
       const command = `run ${quoted}`.replaceAll('$', '$$$$');
@@ -148,7 +148,7 @@ describe('properties', () => {
     fc.assert(property, settings);
   });
 
-  test('a damaged file is read or refused with a line, and never shows a password', () => {
+  test('a corrupted file is parsed or rejected with a line number, and never leaks a password', () => {
     const sound = file(
       'command: a "$PW"\nports: ["80:80", {target: 1}]\nvolumes:\n  - ./a:/b:ro\nenvironment: &e\n  A: ${PW:-b}\nlabels: {<<: *e}\nmem_limit: 1g',
     );
@@ -171,7 +171,7 @@ describe('properties', () => {
     fc.assert(property, { ...settings, numRuns: 400 });
   });
 
-  test('no key fails on a value of the wrong kind', () => {
+  test('never throws on a value of the wrong type', () => {
     const key = fc.constantFrom(
       ...'build deploy ports volumes depends_on networks extra_hosts ulimits env_file extends secrets gpus healthcheck test target source path type'.split(
         ' ',

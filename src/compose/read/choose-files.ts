@@ -1,4 +1,4 @@
-/** Which files make a project when `-f` names none. It chooses as `docker compose` does. */
+/** Selects a project's files when `-f` is not given, as `docker compose` does. */
 import { Files } from './files.ts';
 import type { Finding } from './finding.ts';
 import { joinPath } from './paths.ts';
@@ -13,17 +13,17 @@ const overrideNames = ['compose', 'docker-compose'].flatMap((stem) => [
 ]);
 
 export interface Choosing extends Pick<ReadRequest, 'read' | 'shell' | 'envFiles'> {
-  /** The working directory, and then each one above it. */
+  /** The working directory, followed by its ancestors. */
   readonly directories: readonly string[];
   readonly exists: (path: string) => boolean;
 }
 
 export interface Choice {
-  /** Empty: there is none, or the env file is refused. */
+  /** Empty if no file was found or the env file is invalid. */
   readonly files: readonly string[];
   /** Where `COMPOSE_FILE` was set, if that names the files. */
   readonly namedIn?: string;
-  /** Files with a usual name that are not read, because another name comes first. */
+  /** Files with a default name that were skipped because another takes precedence. */
   readonly passed: readonly string[];
   readonly refusals: readonly Finding[];
 }

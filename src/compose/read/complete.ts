@@ -1,4 +1,4 @@
-/** What follows once all files are merged: profiles, env files, and Compose's defaults. */
+/** Applies profiles, env files and Compose defaults after all files are merged. */
 import type { Wanted } from './files.ts';
 import { type Lookup, partOf } from './interpolate.ts';
 import { type Loading, wantedAt } from './load.ts';
@@ -76,7 +76,7 @@ export function complete(
   );
 }
 
-/** What the service itself says wins over its files, even a name without a value. */
+/** The service's own values override its env and label files, even for a name without a value. */
 function withFiles(service: Mapping, name: string, { files, folder, lookup }: Loading): Mapping {
   const ownValues: Lookup = (variable) => {
     const text = textAt(service, 'environment', variable);
@@ -115,7 +115,7 @@ function withServiceDefaults(service: Mapping): Mapping {
   });
 }
 
-/** Adds the services that other keys name, and drops optional ones that no active profile has. */
+/** Adds dependencies implied by other keys, and drops optional ones on inactive services. */
 function withDependencies(service: Mapping, inactive: ReadonlySet<string>): Mapping {
   const declared = mappingAt(service, 'depends_on');
   const entries = new Map(declared?.entries);

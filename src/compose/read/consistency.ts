@@ -1,4 +1,4 @@
-/** Refuses a project whose parts do not fit together. */
+/** Checks a project for inconsistencies, such as undefined references and dependency cycles. */
 import { didYouMean } from '../../base/core/words.ts';
 import type { Path } from './finding.ts';
 import type { Named, Service } from './project.ts';
@@ -90,7 +90,7 @@ function checkNames(service: Service, { project, inactive }: Reading, refuse: Re
     for (const name of Object.keys(service[section] ?? {})) need(section, name, [section, name]);
   }
   for (const [index, { type, source }] of (service.volumes ?? []).entries()) {
-    // A name with a template of Swarm stands for many volumes, so the file cannot declare it.
+    // A Swarm template name expands to many volumes, so the file cannot declare it.
     if (type === 'volume' && source && !source.includes('{{')) need('volumes', source, ['volumes', index]);
   }
   for (const section of ['secrets', 'configs'] as const) {

@@ -1,4 +1,4 @@
-/** The keys at the top of a Compose file. */
+/** The top-level keys of a Compose file. */
 import { partOf } from './interpolate.ts';
 import { isBindOption } from './paths.ts';
 import { service, shortFor } from './service-shape.ts';
@@ -44,7 +44,7 @@ function withContent(table: Readonly<Record<string, Shape>>): Shape {
 
 const driven = { driver: text, driver_opts: options };
 
-/** The device of a bind is a path, which starts where those of its file start. */
+/** A bind volume's `device` is a path, resolved like the other relative paths in its file. */
 const volume: Shape = (node, context) => {
   const given = resource(driven)(node, context);
   const settings = mappingAt(given, 'driver_opts');

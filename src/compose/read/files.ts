@@ -1,4 +1,4 @@
-/** The files of one reading. Each is read and parsed once. */
+/** Reads a project's files and caches their parsed YAML. */
 import { type EnvEntry, readEnvFile } from './env-file.ts';
 import type { Path, Place } from './finding.ts';
 import type { Lookup } from './interpolate.ts';
@@ -9,7 +9,7 @@ import type { Report } from './report.ts';
 import type { Mapping } from './tree.ts';
 import { readYaml } from './yaml-tree.ts';
 
-/** A file, and the line that asks for it. */
+/** A file, and the line that references it. */
 export interface Wanted {
   readonly file: string;
   readonly place: Place;
@@ -29,7 +29,7 @@ export class Files {
     this.#report = report;
   }
 
-  /** Without a byte-order mark, and with Unix line ends. */
+  /** Returns the file's text, without a byte-order mark and with Unix line endings. */
   text({ file, place, path, isOptional }: Wanted): string | undefined {
     const refuse = (text: string) => this.#report.refuse(place, path, text);
     if (isRemote(file))
@@ -80,7 +80,7 @@ export class Files {
     return entries;
   }
 
-  /** `outer`, and then what the files have. */
+  /** Looks up a variable in `outer`, then in the files. */
   lookup(files: readonly Wanted[], outer: Lookup): Lookup {
     const entries = this.variables(files, outer);
     return (name) => {

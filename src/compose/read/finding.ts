@@ -1,9 +1,9 @@
-/** What Skep has to say about a line of a file. */
+/** Errors, warnings and notes about lines in a file. */
 
 export interface Place {
   /** As the user would type it: as given with `-f`, or joined to the directory of the file that names it. */
   readonly file: string;
-  /** From 1. 0 means the file as a whole. */
+  /** 1-based. 0 refers to the whole file. */
   readonly line: number;
 }
 
@@ -14,13 +14,13 @@ export interface Finding extends Place {
   readonly key: string;
   /** What is wrong, and what happens instead. It never holds a secret value. */
   readonly text: string;
-  /** It is about a variable that nobody has set. */
+  /** Set if the finding is about an unset variable. */
   readonly isUnset?: true;
-  /** The variable that lacks a value. Absent where the name may be a piece of a password. */
+  /** The unset variable. Omitted if its name could be part of a password. */
   readonly variable?: string;
 }
 
-/** The way from the top of a project to one value: `['services', 'web', 'ports', 0]`. */
+/** The path from the project root to a value: `['services', 'web', 'ports', 0]`. */
 export type Path = readonly (string | number)[];
 
 export const keyOf = (path: Path): string =>

@@ -1,4 +1,4 @@
-/** Fills in `$NAME` and `${NAME}` in all their forms, and keeps apart what came from where. */
+/** Interpolates all forms of `$NAME` and `${NAME}`, tracking the origin of each part. */
 import type { Path, Place } from './finding.ts';
 import type { Part, Variable } from './reading.ts';
 import type { Report } from './report.ts';
@@ -25,7 +25,7 @@ export const partOf = (name: string, { text, from }: Value): Part => ({
   variable: { name, from, whole: true },
 });
 
-/** Compose fills in values only, never keys. */
+/** Compose interpolates only values, never keys. */
 export function fillTree(node: Node, path: Path, scope: Scope): Node {
   if (node.kind === 'mapping')
     return mapEntries(node, (value, key) => fillTree(value, [...path, safeKey(key)], scope));
@@ -78,7 +78,7 @@ function fill(text: string, filling: Filling): Part[] {
   return literal === '' ? parts : [...parts, { text: literal }];
 }
 
-/** Braces in a default count in pairs, as in `${A:-{"b":1}}`. A variable ends on the line where it starts. */
+/** Matches nested braces in a default, as in `${A:-{"b":1}}`. A variable cannot span lines. */
 function closingBrace(text: string, from: number): number {
   let open = 1;
   for (let index = from; index < text.length && text[index] !== '\n'; index++) {
@@ -91,7 +91,7 @@ function closingBrace(text: string, from: number): number {
 function valueOf(name: string, isBraced: boolean, { lookup, report, place, path }: Filling): Part {
   const value = lookup(name);
   if (value) return partOf(name, value);
-  // In `pa$sword` the name is a piece of a password.
+  // Do not print the name in `pa$sword`, where it is part of a password.
   const isNamed = isBraced || /^[A-Z][A-Z_]+$/.test(name);
   const text = isNamed
     ? `The variable ${name} is not set and defaults to an empty string. Set it in .env or in the shell.`

@@ -1,4 +1,4 @@
-/** Several files to one tree: variables, long forms, `include`, `extends`, and the merge. */
+/** Loads several files into one tree, applying interpolation, long forms, `include`, `extends` and merging. */
 
 import { didYouMean } from '../../base/core/words.ts';
 import { composeFile } from './file-shape.ts';
@@ -28,13 +28,13 @@ export interface Loading extends Scope {
   readonly files: Files;
   /** The project's directory. */
   readonly folder: string;
-  /** Where relative paths of the file start, seen from the project's directory. */
+  /** Base for the file's relative paths, relative to the project directory. */
   readonly base: string;
   /** The files that include this one. */
   readonly includers: readonly string[];
 }
 
-/** The file that a path of the project names. */
+/** Resolves a path in the project to the file it references. */
 export function wantedAt(node: Node, path: Path, folder: string): Wanted {
   const written = textAt(node) ?? '';
   return { file: isRemote(written) ? written : joinPath(folder, written), place: node.place, path };
@@ -58,7 +58,7 @@ function shaped(wanted: Wanted, { files, lookup, report, base }: Loading): Mappi
   });
 }
 
-/** The including file may change what it includes, as a later file does. */
+/** The including file overrides what it includes, just as a later file does. */
 function withIncludes(document: Mapping, file: string, loading: Loading): Mapping {
   let all: Mapping | undefined;
   for (const [index, entry] of itemsAt(document, 'include').entries()) {

@@ -1,8 +1,8 @@
-/** Lays one file, or a service that extends another, over an earlier one. Both are in long form. */
+/** Merges a file or an extending service over its base. Both must be in long form. */
 import { distinct } from './shape.ts';
 import { isNull, type Mapping, mapEntries, type Node, textAt } from './tree.ts';
 
-/** Tags stay in the result, because it may be laid over a still earlier file. */
+/** Keeps tags in the result, because it may be merged over an even earlier file. */
 export function merge(base: Mapping, over: Mapping): Mapping {
   const entries = new Map(base.entries);
   for (const [key, value] of over.entries) {

@@ -1,4 +1,4 @@
-/** What a service gets into its file system: volumes, secrets, configs and devices. */
+/** Parses a service's volumes, secrets, configs and devices. */
 import { cleanPath } from './paths.ts';
 import { type Context, either, fields, listOf, refuse, type Shape, single, warn } from './shape.ts';
 import {
@@ -16,7 +16,7 @@ import {
 } from './tree.ts';
 import { bytes, fileMode, flag, labels, oneOf, rebased, text } from './values.ts';
 
-/** Splits at colons, but not at that of a Windows drive. */
+/** Splits at colons, except the one after a Windows drive letter. */
 function sections(node: Text): Text[] {
   const found: Text[] = [];
   let from = /^[a-z]:[\\/].*:/i.test(node.value) ? 2 : 0;

@@ -1,11 +1,14 @@
-/** Characters that editors and chat programs put in place of the ones that were typed. */
+/** Detects characters that editors and chat apps substitute for the ones typed. */
 import { CST } from 'yaml';
 import type { Place } from './finding.ts';
 import type { Report } from './report.ts';
 import { tokensOf } from './yaml-tokens.ts';
 
 const quote = 'a typographic quote';
-/** They stand where straight quotes would: around the whole value. Others belong to a title or a sentence. */
+/**
+ * Matches typographic quotes around a whole value, where straight quotes were meant. Others are probably part of the
+ * text.
+ */
 const inPlaceOfQuotes = /^([\w.-]+=)?[‘’‚“”„]([^‘’“”]*|.*[‘’“”]\s*)$/su;
 
 const traps: readonly (readonly [RegExp, string, string])[] = [
@@ -19,7 +22,7 @@ const traps: readonly (readonly [RegExp, string, string])[] = [
   [/(?<![^\s"'])[–—−](?=\p{L})|^[–—−•]/u, 'a typographic dash', 'Replace the character with - or --'],
 ];
 
-/** Outside quotes such a character is almost always an accident. Inside them it may be meant. */
+/** Such characters are almost always accidental outside quotes, but may be intentional inside them. */
 export function checkPasted(text: string, isQuoted: boolean, place: Place, report: Report): void {
   for (const [pattern, what, remedy] of traps) {
     const found = pattern.exec(text);

@@ -1,4 +1,4 @@
-/** Paths of files, without the file system. */
+/** Path helpers that do not touch the file system. */
 
 export function cleanPath(path: string): string {
   const isAbsolute = path.startsWith('/');
@@ -18,5 +18,5 @@ export const directoryOf = (path: string): string => cleanPath(`${path}/..`);
 /** Addresses of Git repositories and registries. */
 export const isRemote = (path: string): boolean => /^([a-z][a-z\d+.-]*:\/\/|git@|github\.com\/)/.test(path);
 
-/** Whether the option `o` of a volume makes it a directory of the host. */
+/** Whether a volume's `o` option makes it a bind mount. */
 export const isBindOption = (o = ''): boolean => /(^|,)r?bind(,|$)/.test(o);

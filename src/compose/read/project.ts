@@ -8,7 +8,7 @@ import type { Millis } from '../../model/ids.ts';
 type Bytes = number;
 export type Named<T> = Readonly<Record<string, T>>;
 type Strings = readonly string[];
-/** `x-` keys hold plain data with the variables filled in. */
+/** `x-` keys hold plain, interpolated data. */
 type Extensible<T> = Readonly<T> & { readonly [key: `x-${string}`]: unknown };
 
 export type Project = Extensible<{
@@ -31,7 +31,7 @@ export type Service = Extensible<{
   cap_drop?: Strings;
   cgroup?: 'host' | 'private';
   cgroup_parent?: string;
-  /** Words. An empty list clears the image's command. */
+  /** The arguments. An empty list clears the image's command. */
   command?: Strings;
   configs?: readonly FileUse[];
   container_name?: string;
@@ -46,7 +46,7 @@ export type Service = Extensible<{
   cpus?: number;
   cpuset?: string;
   credential_spec?: Named<string>;
-  /** Also has the services that `links`, `volumes_from` and `service:NAME` name. */
+  /** Includes dependencies implied by `links`, `volumes_from` and `service:NAME`. */
   depends_on?: Named<Dependency>;
   deploy?: Deploy;
   develop?: Named<unknown>;
@@ -57,7 +57,7 @@ export type Service = Extensible<{
   dns_search?: Strings;
   domainname?: string;
   entrypoint?: Strings;
-  /** Null: the file names the variable, and nobody gives it a value. */
+  /** Null if the variable is listed but has no value. */
   environment?: Named<string | null>;
   /** `80`, `80/udp` or `8000-8010`. */
   expose?: Strings;
@@ -187,7 +187,7 @@ export type Port = Extensible<{
 
 export type Mount = Extensible<{
   type: 'bind' | 'volume' | 'tmpfs' | 'cluster' | 'npipe' | 'image';
-  /** The key of a volume, or a path. A volume without a name has none. */
+  /** A volume key or a path. Absent for anonymous volumes. */
   source?: string;
   target: string;
   read_only?: boolean;
@@ -277,7 +277,7 @@ export type DeviceRequest = Extensible<{
 }>;
 
 interface Resource {
-  /** `PROJECT_KEY`, unless the file gives a name. The key itself for an external one. */
+  /** `PROJECT_KEY` unless the file sets a name. External resources default to just the key. */
   name: string;
   external?: boolean;
   labels?: Named<string>;

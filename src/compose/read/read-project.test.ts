@@ -75,7 +75,7 @@ describe('short forms', () => {
     expect(warnings(file(line))).toEqual([]);
   });
 
-  test('a mode is octal with a 0 or in quotes, and a warning says when it is not', () => {
+  test('parses a mode as octal if quoted or prefixed with 0, and warns about a likely mistake', () => {
     const text = (mode: string) =>
       `${file(`secrets: [{source: a, mode: ${mode}}]`)}secrets: {a: {external: {name: b}}}`;
     expect(
@@ -99,12 +99,12 @@ describe('short forms', () => {
     ['1.10', '1.1', 1],
     ['010', '8', 1],
     ['1_000', '1000', 1],
-  ])('the variable %s is %s', (written, value, warned) => {
+  ])('parses the environment value %s as %s', (written, value, warned) => {
     const text = file(`environment:\n  A: ${written}`);
     expect([web(text).environment?.['A'], warnings(text).length]).toEqual([value, warned]);
   });
 
-  test('a command ends at an operator of the shell, and a warning says so', () => {
+  test('truncates a command at a shell operator, with a warning', () => {
     expect(web(file('command: a b 2>&1 && c')).command).toEqual(['a', 'b']);
     expect(warnings(file('command: a && c'))).toMatchObject([{ line: 4, key: 'services.web.command' }]);
   });
@@ -124,7 +124,7 @@ describe('variables', () => {
     expect(web(file(`user: '${written}'`), { shell: { A: 'a', E: '', D: '${A}' } }).user).toBe(value);
   });
 
-  test('strings know their parts, also the words of a command', () => {
+  test('tracks the origin of each part of a string, including command arguments', () => {
     const lines = [
       'command: run --pass=${PW} "${TWO}" $TWO',
       'healthcheck: {test: "ping $PW"}',
@@ -168,7 +168,7 @@ describe('variables', () => {
     ['\ufeffA=1\r\nB="2\r\n3"\r\n', { A: '1', B: '2\n3' }],
     ['SET\nUNSET', { SET: 'shell' }],
     ['A=Bob’s', { A: 'Bob’s' }],
-  ])('the env file %j', (text, values) => {
+  ])('parses the env file %j', (text, values) => {
     expect(
       web({ 'compose.yml': file('env_file: a.env'), 'a.env': text }, { shell: { SET: 'shell' } }).environment,
     ).toEqual(values);
@@ -216,7 +216,7 @@ describe('several files', () => {
     ['build: a', 'build: {target: b}', { context: 'a', target: 'b', dockerfile: 'Dockerfile' }],
     ['networks: {default: {aliases: [a]}}', 'networks: [default]', { default: { aliases: ['a'] } }],
     ['logging: {driver: a, options: {b: c}}', 'logging: {driver: d}', { driver: 'd' }],
-  ])('%s, then %s', (first, second, value) => {
+  ])('merges %s with the override %s', (first, second, value) => {
     const service = web({ 'compose.yml': file(first), 'over.yml': file(second) }, two);
     expect((service as Record<string, unknown>)[first.split(':')[0]!]).toEqual(value);
   });
@@ -273,7 +273,7 @@ test('profiles choose the services', () => {
   expect(web(text).depends_on).toBeUndefined();
 });
 
-test('the name is the typed one, the variable, the key or the folder', () => {
+test('takes the project name from the flag, variable, name key or directory, in that order', () => {
   const name = (text: string, more: Partial<ReadRequest>) =>
     readingOf(readTexts(text + file(''), more)).project.name;
   const shell = { COMPOSE_PROJECT_NAME: 'b' };
@@ -288,7 +288,7 @@ test('JSON with tabs is read', () => {
   expect(web(json.replace('/', '\\/'))).toMatchObject({ image: 'a/b', tty: true, ports: [{ target: 80 }] });
 });
 
-test('names of JavaScript are ordinary keys', () => {
+test('treats JavaScript property names such as __proto__ as ordinary keys', () => {
   const { project } = readingOf(
     readTexts('services:\n  __proto__:\n    image: a\n    environment: {__proto__: b, constructor: c}'),
   );

@@ -1,8 +1,8 @@
-/** What the reader takes and what it gives. */
+/** The Compose reader's input and output types. */
 import type { Finding, Path, Place } from './finding.ts';
 import type { Project } from './project.ts';
 
-/** No Compose file or env file may be larger. The shell checks this before it loads a file. */
+/** Maximum size of a Compose or env file. Callers check it before loading a file. */
 export const maxFileBytes = 1024 * 1024;
 
 export interface ReadRequest {
@@ -14,7 +14,10 @@ export interface ReadRequest {
   readonly shell: Readonly<Record<string, string | undefined>>;
   /** `--env-file`. Without it, `.env` in the project's directory is read if it exists. */
   readonly envFiles?: readonly string[] | undefined;
-  /** `true`: `-f` has not named the files. Then the `.env` of the working directory wins over that of the project. */
+  /**
+   * True if the files were discovered rather than passed with `-f`. The working directory's `.env` then overrides the
+   * project's.
+   */
   readonly isChosen?: boolean;
   /** The services that the user has named. Their profiles are active. */
   readonly services?: readonly string[];
@@ -22,7 +25,7 @@ export interface ReadRequest {
   readonly noDeps?: boolean | undefined;
   /** `--project-directory`. Defaults to the directory of the first file. */
   readonly directory?: string | undefined;
-  /** `--profile`. Without it, `COMPOSE_PROFILES` counts. */
+  /** `--profile`. Defaults to `COMPOSE_PROFILES`. */
   readonly profiles?: readonly string[] | undefined;
   /** The name that the user typed. It wins over `COMPOSE_PROJECT_NAME`, `name:` and `folderName`, in this order. */
   readonly name?: string | undefined;
@@ -30,39 +33,39 @@ export interface ReadRequest {
   readonly folderName: string;
 }
 
-/** A piece of a string. The texts of all parts, joined, are the string. */
+/** A segment of a string. Joining all parts gives the full string. */
 export interface Part {
   readonly text: string;
-  /** Absent for text that stands in the Compose file. */
+  /** Absent for literal text from the Compose file. */
   readonly variable?: Variable;
 }
 
 export interface Variable {
   readonly name: string;
   /**
-   * `default`: the text stands in the Compose file, as in `${NAME:-text}`. `unset`: nobody gave a value, and the text is
-   * empty. `.env` also stands for `--env-file`. Two `env_file`s may give one name different values.
+   * `default` is a fallback from the Compose file, as in `${NAME:-text}`. `unset` means the text is empty because there
+   * was no value. `.env` also covers `--env-file`. Two `env_file`s may give one name different values.
    */
   readonly from: 'shell' | '.env' | 'env_file' | 'default' | 'unset';
-  /** False if the text is only a piece of the value, as when a command was split into words inside it. */
+  /** False if the text is only part of the value, as when a command is split into arguments. */
   readonly whole: boolean;
 }
 
 /** Where the values of a project came from, through anchors, merges, `extends`, `include` and several files. */
 export interface Sources {
   /**
-   * The line of a key or list item. A value that no file spells out, such as a default, has the place of the nearest
-   * value above it. A variable of an `env_file` has its line in that file.
+   * The location of a key or list item. Implicit values, such as defaults, use their nearest ancestor's. An `env_file`
+   * variable uses its line in that file.
    */
   place(path: Path): Place;
-  /** The parts of the string at this path, also of one word of a command. For a number: those of the text it was read from. */
+  /** The parts of the string or command argument at this path. For a number, the parts of its source text. */
   parts(path: Path): readonly Part[];
 }
 
 export interface Reading {
   readonly project: Project;
   readonly sources: Sources;
-  /** The directory of the first file. Relative paths in the project start there, whichever file named them. */
+  /** The project directory. All relative paths in the result are relative to it, whichever file they came from. */
   readonly folder: string;
   /** Services that are left out because none of their profiles is active. */
   readonly inactive: readonly string[];

@@ -1,4 +1,4 @@
-/** Real files, beside what the reference implementation makes of them. */
+/** Compares the parsing of real files with the reference implementation. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -16,7 +16,9 @@ import { decodeText } from '../../base/read-text.ts';
 import { printable } from './printable.ts';
 import type { ReadResult } from './reading.ts';
 
-/** Go prints a structure without content and a command that is not set, and leaves out what is false or its default. */
+/**
+ * Normalizes compose-go's output, which includes empty structs and unset commands but omits false and default values.
+ */
 function comparable(value: unknown): unknown {
   const text = JSON.stringify(value, (key, child: unknown) => {
     if (/^(ipam|bind|volume|resources|placement)$/.test(key)) {
@@ -31,7 +33,9 @@ function comparable(value: unknown): unknown {
   return JSON.parse(text);
 }
 
-/** compose-go had values for these too. The folder's `env` lacks them, because no file writes them with a `$`. */
+/**
+ * compose-go also had these variables. The directory's `env` file omits them because no file references them with `$`.
+ */
 const shell = {
   S3_ENDPOINT_URL: 's3_endpoint_url',
   MAIL_HOST: 'mail_host',
@@ -52,7 +56,7 @@ describe.skipIf(because(noSharedCompose))('the files of ../shared/compose', () =
     }
   });
 
-  test('the reader knows every key of a service that the specification has', () => {
+  test('the reader supports every service key in the specification', () => {
     const schema = JSON.parse(readFileSync(join(sharedCompose, 'compose-spec.schema.json'), 'utf8'));
     const keys = Object.keys((schema.definitions ?? schema.$defs).service.properties);
     const { findings } = readTexts(`services:\n  web:\n${keys.map((key) => `    ${key}:\n`).join('')}`);

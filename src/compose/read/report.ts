@@ -1,16 +1,16 @@
-/** Collects the findings of one reading, and ends a reading that grows too large. */
+/** Collects a project's findings, and aborts reading if the project grows too large. */
 import { type Finding, keyOf, type Path, type Place } from './finding.ts';
 
 /** In the unit of `weightOf`. A file of 1,000 ordinary services takes about a third of it. */
 const maxWeight = 300_000;
 const maxFindings = 200;
 
-/** Thrown when it makes no sense to read on. The report has the reason. */
+/** Thrown to abort reading. The reason is in the report. */
 export class GivenUp extends Error {}
 
 export class Report {
   readonly findings: Finding[] = [];
-  /** How often something was refused, repeats included. */
+  /** Number of errors, including duplicates. */
   refusals = 0;
   readonly #said = new Set<string>();
   #weight = 0;
@@ -41,7 +41,7 @@ export class Report {
     throw new GivenUp(text);
   }
 
-  /** Counts what aliases, variables, ranges, `extends` and `include` multiply. */
+  /** Tracks expansion by aliases, variables, ranges, `extends` and `include`, and aborts at the limit. */
   spend(weight: number, place: Place): void {
     this.#weight += weight;
     if (this.#weight <= maxWeight) return;

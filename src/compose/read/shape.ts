@@ -1,4 +1,4 @@
-/** A shape checks a value of a file and gives its long form. It gives nothing for a value that it refused. */
+/** A shape validates a value and returns its long form, or undefined if it is invalid. */
 import { didYouMean } from '../../base/core/words.ts';
 import type { Path } from './finding.ts';
 import type { Scope } from './interpolate.ts';
@@ -18,7 +18,7 @@ import { safeKey } from './yaml-tree.ts';
 
 export interface Context extends Scope {
   readonly path: Path;
-  /** Where the file's relative paths start, seen from the project's directory. */
+  /** Base for the file's relative paths, relative to the project directory. */
   readonly base: string;
 }
 
@@ -38,7 +38,7 @@ export function wrongKind(node: Node, context: Context, wanted: string): undefin
   return refuse(node, context, `This must be ${wanted}, but it is ${kinds[node.kind]}.${advice}`);
 }
 
-/** Applies a shape to a child. Its tag stays, for the merge. */
+/** Applies a shape to a child, keeping its tag for the merge. */
 export function child(shape: Shape, node: Node, step: string | number, context: Context): Node | undefined {
   if (node.tag === 'reset') return node;
   const path = [...context.path, typeof step === 'string' ? safeKey(step) : step];
@@ -51,7 +51,7 @@ export const single =
   (node, context) =>
     node.kind === 'text' ? read(node, context) : wrongKind(node, context, wanted);
 
-/** Chooses by what the file has: most keys have a short form and a long one. */
+/** Picks a shape by node kind, since most keys have a short and a long form. */
 export const either =
   (wanted: string, shapes: Partial<Record<Node['kind'], Shape>>): Shape =>
   (node, context) => {
@@ -61,7 +61,7 @@ export const either =
 
 const sameValue = (item: Node): string => JSON.stringify(plain(item));
 
-/** If the item's shape gives a list, as for a range of ports, each of its items counts. */
+/** Flattens items that expand to a list, such as port ranges. */
 export function listOf(item: Shape, identity: (item: Node) => string = sameValue): Shape {
   return (node, context) => {
     if (node.kind !== 'list') return wrongKind(node, context, 'a list, with "- " before each item');
@@ -105,11 +105,11 @@ export const named =
 
 interface FieldRules {
   readonly required?: readonly string[];
-  /** What to say of an unknown key that is no typing mistake. */
+  /** Returns advice for an unknown key that is not a typo. */
   readonly advice?: (key: string, value: Node) => string | undefined;
 }
 
-/** What Compose does not define, such as `x-` keys, has YAML's own types. */
+/** Values that Compose does not define, such as `x-` keys, use YAML's own types. */
 export function anything(node: Node): Node {
   if (node.kind === 'mapping') return mapEntries(node, anything);
   if (node.kind === 'list') return { ...node, items: node.items.map(anything) };

@@ -1,4 +1,4 @@
-/** The values of a file while they are read and merged. Each knows its line, and a string knows its parts. */
+/** The value tree used while reading and merging files. Every node records its line, and strings record their parts. */
 import type { Path, Place } from './finding.ts';
 import type { Part } from './reading.ts';
 
@@ -6,7 +6,7 @@ interface Common {
   readonly place: Place;
   /** `!reset` and `!override`. */
   readonly tag?: 'reset' | 'override' | undefined;
-  /** Replaces the value of an earlier file and is not merged with it, as a command is. */
+  /** Replaces an earlier file's value instead of merging with it, as `command` does. */
   readonly isAtomic?: boolean;
 }
 
@@ -14,21 +14,21 @@ export interface Text extends Common {
   readonly kind: 'text';
   readonly value: string;
   readonly parts: readonly Part[];
-  /** It stands without quotes, so YAML may take it for a number or a boolean. */
+  /** Unquoted, so YAML may parse it as a number or boolean. */
   readonly isBare?: boolean;
 }
 
 export interface Simple extends Common {
   readonly kind: 'simple';
   readonly value: number | boolean | null;
-  /** Of the text that it was read from. */
+  /** The parts of the source text. */
   readonly parts?: readonly Part[];
 }
 
 export interface List extends Common {
   readonly kind: 'list';
   readonly items: readonly Node[];
-  /** Of two items with the same identity the later one counts. */
+  /** If two items have the same identity, the later one wins. */
   readonly identity?: (item: Node) => string;
 }
 
@@ -131,7 +131,7 @@ export function plain(node: Node): unknown {
   return object;
 }
 
-/** A piece of a string with its parts. A variable without a value stays if it touches the piece. */
+/** Slices a string, preserving its parts. Empty variables at the boundaries are kept. */
 export function sliceOf(node: Text, from: number, to = node.value.length): Text {
   const parts: Part[] = [];
   let start = 0;
@@ -148,7 +148,7 @@ export function pieceOf(part: Part, text: string): Part {
   return part.variable ? { text, variable: { ...part.variable, whole: false } } : { text };
 }
 
-/** For messages: the text as the file has it, with names in place of values that may be secret. */
+/** Formats text for messages, showing variable names instead of their possibly secret values. */
 export function shown(node: Text): string {
   const text = node.parts
     .map(({ text, variable }) => (variable && variable.from !== 'default' ? `\${${variable.name}}` : text))

@@ -1,6 +1,6 @@
-/** Numbers, durations and sizes as Compose writes them. Each parser gives undefined for text that it does not know. */
+/** Parses Compose numbers, durations and sizes. Each parser returns undefined for invalid text. */
 
-/** What Compose's YAML makes of text without quotes. `yes`, `22:22` and dates stay text. */
+/** Parses an unquoted scalar as Compose does. `yes`, `22:22` and dates remain strings. */
 export function bareValue(text: string): bigint | number | boolean | undefined {
   if (/^(true|True|TRUE|false|False|FALSE)$/.test(text)) return /^t/i.test(text);
   if (text.length > 100 || !/^[-+.\d]/.test(text)) return undefined;
@@ -28,7 +28,7 @@ const unitMs: Readonly<Record<string, number>> = {
   w: 604_800_000,
 };
 
-/** `1m30s` in milliseconds. */
+/** Parses a duration such as `1m30s` into milliseconds. */
 export function durationMs(text: string): number | undefined {
   if (text === '0') return 0;
   if (text === '' || text.length > 100) return undefined;
@@ -40,7 +40,7 @@ export function durationMs(text: string): number | undefined {
   return rest === '' && total < 9e12 ? Math.round(total * 1e6) / 1e6 : undefined;
 }
 
-/** `512m`, `1.5GB` or `1GiB`: all count in 1024s. -1 means no limit. */
+/** Parses `512m`, `1.5GB` or `1GiB`, all as powers of 1024. -1 means no limit. */
 export function byteCount(text: string): number | undefined {
   if (text === '-1') return -1;
   const [, count, unit = ' '] =

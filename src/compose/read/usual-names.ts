@@ -1,2 +1,4 @@
-/** The files that Compose looks for, in its order. Apart from the reader, which most commands do not load. */
+/**
+ * Default Compose file names, in order of precedence. Kept separate from the reader, which most commands do not load.
+ */
 export const usualNames = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];

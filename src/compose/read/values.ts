@@ -28,8 +28,8 @@ import {
 import { bareValue, byteCount, decimal, durationMs } from './units.ts';
 
 /**
- * `1.10` without quotes is the number 1.1 to Compose, and `0123` is 83. A database may have got its password that way,
- * so the container gets what Compose gave it.
+ * Compose parses an unquoted `1.10` as 1.1 and `0123` as 83. Skep does the same, because a database may have been
+ * initialized with such a password.
  */
 function asText(node: Text, context: Context): Text {
   const value = node.isBare ? bareValue(node.value) : undefined;
@@ -139,7 +139,7 @@ export function rebased(node: Text, { base, lookup }: Context): Text {
 
 export const localPath = single('a path', rebased);
 
-/** `- NAME=VALUE` and `NAME: VALUE` alike. `absent` says what a name without a value becomes. */
+/** Accepts both `- NAME=VALUE` and `NAME: VALUE`. `absent` handles a name without a value. */
 function pairs(absent: (name: string, node: Node, context: Context) => Node | undefined): Shape {
   const settle = (node: Mapping, context: Context): Mapping =>
     mapEntries(node, (value, name) => {

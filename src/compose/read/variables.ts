@@ -4,7 +4,10 @@ import type { Lookup } from './interpolate.ts';
 import { joinPath } from './paths.ts';
 import type { ReadRequest } from './reading.ts';
 
-/** @param directories their `.env` counts unless env files are named. The shell wins, and then the earlier directory */
+/**
+ * @param directories where to look for `.env` if no env files are given. The shell takes precedence, then earlier
+ * directories
+ */
 export function givenVariables(
   { shell, envFiles }: Pick<ReadRequest, 'shell' | 'envFiles'>,
   directories: readonly string[],

@@ -1,4 +1,4 @@
-/** Splits a command into words as Compose does: quotes and backslashes count, but no shell runs. */
+/** Splits a command into arguments as Compose does, honouring quotes and backslashes without running a shell. */
 import type { Part } from './reading.ts';
 import { type Context, child, either, refuse, type Shape, single, warn } from './shape.ts';
 import { type List, leaf, type Node, pieceOf, type Text, textAt, textOfParts } from './tree.ts';
@@ -6,10 +6,10 @@ import { text } from './values.ts';
 
 class Splitter {
   readonly words: Part[][] = [];
-  /** The character that ends what is open: a quote, a backtick or the bracket of `$(`. */
+  /** The expected closing character: a quote, a backtick or the `)` of `$(`. */
   closer = '';
   isEscaped = false;
-  /** The operator of a shell at which Compose stops reading. */
+  /** The shell operator at which parsing stopped, as it does in Compose. */
   operator = '';
   #word: Part[] = [];
   #hasWord = false;

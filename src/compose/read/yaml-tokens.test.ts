@@ -31,7 +31,7 @@ test.each([
   expect(readTexts(file(lines)).findings).toMatchObject([{ severity: 'refused', line }]);
 });
 
-test('valid YAML has the tokens of the lexer, and no other text loses a character', () => {
+test('matches the standard lexer on valid YAML, and never drops characters from other input', () => {
   const same = fc.property(fc.jsonValue(), fc.constantFrom('flow', 'block'), (value, collectionStyle) => {
     const text = stringify({ a: value }, { collectionStyle, lineWidth: 20 });
     expect([...tokensOf(text)]).toEqual([...new Lexer().lex(text)]);
@@ -44,7 +44,7 @@ test('valid YAML has the tokens of the lexer, and no other text loses a characte
   fc.assert(whole, { seed: 31, numRuns: 1_000 });
 });
 
-test.each(['[', '{a: ', '- ', '[\n'])('%j 200,000 times is refused after its first tokens', (step) => {
+test.each(['[', '{a: ', '- ', '[\n'])('rejects %j repeated 200,000 times without parsing it all', (step) => {
   const parsed = vi.spyOn(Parser.prototype, 'next');
   onTestFinished(() => void vi.restoreAllMocks());
   const { findings } = readTexts(`x-é:\n  ${step.repeat(200_000)}`);

@@ -1,10 +1,11 @@
 /**
- * The tokens of YAML as Compose reads it. The standard wants every line of a value in quotes or brackets indented deeper
- * than its key, and Compose does not. Alone in a document a value needs no indentation, so the lexer reads it so again.
+ * Tokenizes YAML as Compose does. The standard requires continuation lines of quoted or bracketed values to be indented
+ * past their key, but Compose does not. Such values are lexed again as standalone documents, where no indentation is
+ * needed.
  */
 import { CST, Lexer } from 'yaml';
 
-/** The reader refuses such a value anyway, so nobody looks for its end. */
+/** Stop scanning at this depth, since the reader rejects such values anyway. */
 const maxBrackets = 1_000;
 const markers: readonly string[] = [CST.DOCUMENT, CST.SCALAR, CST.FLOW_END];
 const widthOf = (token: string): number => (markers.includes(token) ? 0 : token.length);
@@ -22,7 +23,7 @@ export function* tokensOf(source: string): Generator<string, void> {
     const strict = last !== CST.SCALAR && /^["'[{]/.test(next.value) ? valueOf(next.value, lexer) : undefined;
     const loose: Value | undefined =
       mayRetry && strict?.end === 'open' ? looseValue(source, offset) : undefined;
-    // If that fails too, the file has a mistake, and the strict tokens show best where.
+    // If the lenient pass also fails, the file is invalid and the strict tokens locate the error best.
     if (strict?.end === 'open') mayRetry = loose !== undefined;
     for (const token of (loose ?? strict)?.tokens ?? [next.value]) {
       offset += widthOf(token);
@@ -40,7 +41,7 @@ function looseValue(source: string, offset: number): Value | undefined {
   return value.end === 'too deep' || (value.end === 'closed' && endOfLine.test(source)) ? value : undefined;
 }
 
-/** The text continues with a document that has begun. */
+/** Lexes text that continues an open document, skipping the document start marker. */
 function* withoutStart(text: string): Generator<string, void> {
   let hasStarted = false;
   for (const token of new Lexer().lex(text)) {

@@ -1,4 +1,4 @@
-/** YAML to a tree, with aliases and `<<` applied. Scalars stay text: the key decides what they mean. */
+/** Parses YAML into a tree, resolving aliases and `<<`. Scalars remain strings, since their type depends on the key. */
 
 import type { CST, Scalar, YAMLMap } from 'yaml';
 import { Composer, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, Parser } from 'yaml';
@@ -19,7 +19,7 @@ interface Walk {
   readonly anchors: Map<string, Node | undefined>;
 }
 
-/** One mapping for each document of the file. Undefined if the file is no valid YAML. */
+/** Returns one mapping per document, or undefined if the file is not valid YAML. */
 export function readYaml(source: string, file: string, report: Report): Mapping[] | undefined {
   const before = report.refusals;
   if ((source.match(/^(---|\.\.\.)(\s|$)/gm)?.length ?? 0) > maxDocuments)
@@ -41,7 +41,7 @@ export function readYaml(source: string, file: string, report: Report): Mapping[
     .flatMap((document) => document.errors)
     // Compose needs no space before a comment that follows a quote or a bracket.
     .filter(({ code, pos }) => code !== 'MISSING_CHAR' || source[pos[0]] !== '#');
-  // After the first mistake the parser guesses, so only tabs are certain.
+  // Errors after the first are unreliable, except for tab indentation.
   for (const [index, error] of errors.entries()) {
     if (index === 0 || error.code === 'TAB_AS_INDENT')
       report.refuse(placeOf(error.pos[0]), [], reasonOf(error, source));
@@ -58,7 +58,7 @@ export function readYaml(source: string, file: string, report: Report): Mapping[
   return found;
 }
 
-/** It gives up at the first value that is too deep, before the rest of the file takes time and memory. */
+/** Aborts at the first value nested too deeply, before the rest of the file uses time and memory. */
 function parsed(source: string, lines: LineCounter, placeOf: Walk['placeOf'], report: Report): CST.Token[] {
   const parser = new Parser(lines.addNewLine);
   const tokens: CST.Token[] = [];

@@ -1,4 +1,4 @@
-/** Why a text is no valid YAML. The parser's own messages are hard to read, and may repeat a line with a password. */
+/** Explains YAML errors. The parser's own messages are hard to read and may quote a line with a password. */
 import type { ErrorCode, YAMLError } from 'yaml';
 import { checkPastedYaml } from './pasted.ts';
 import { GivenUp, Report } from './report.ts';
@@ -21,14 +21,14 @@ const reasons: Partial<Record<ErrorCode, string>> = {
 };
 
 export function reasonOf({ code, pos: [at] }: Pick<YAMLError, 'code' | 'pos'>, source: string): string {
-  // The times of cron often begin with a star.
+  // Cron expressions often start with `*`.
   const line = source.slice(source.lastIndexOf('\n', at) + 1, at + 2);
   if (code !== 'TAB_AS_INDENT' && /^[^'"#]*[:-] +\*[/ ,.]/.test(line))
     return `"*" starts an alias in YAML. ${quoteIt}`;
   return reasons[code] ?? 'Invalid YAML syntax. Check the indentation, quotes and brackets.';
 }
 
-/** The first thing that a chat or a word processor has put into the text. The parser stumbles over it only later. */
+/** Finds the first character substituted by a chat app or word processor. The parser would only fail further on. */
 export function pastedIn(source: string): { readonly line: number; readonly text: string } | undefined {
   const report = new Report();
   try {

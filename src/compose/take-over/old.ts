@@ -1,4 +1,4 @@
-/** The services that Swarm or Compose still has of an application, and how each is stopped and started again. */
+/** Finds an application's existing Swarm or Compose services, and how to stop and restart each. */
 import {
   applicationOf,
   attachmentsOf,
@@ -23,7 +23,7 @@ export interface Engine extends Swarm {
 
 export interface OldMount {
   readonly isVolume: boolean;
-  /** Empty: a volume that Swarm deletes with its container. */
+  /** Empty for an anonymous volume, which Swarm deletes with its container. */
   readonly source: string;
   readonly target: string;
   readonly isReadOnly: boolean;
@@ -32,13 +32,13 @@ export interface OldMount {
 export interface Old {
   /** Its key in the file. */
   readonly key: string;
-  /** As Docker calls it, or its containers. */
+  /** The Docker name of the service, or of its containers. */
   readonly names: readonly string[];
-  /** It runs, or may start by itself. */
+  /** Whether it is running or may start automatically. */
   readonly isUp: boolean;
   /** Where its containers run: ids of nodes, or the name of this host. */
   readonly places: readonly string[];
-  /** All containers that it wants are running. */
+  /** Whether all desired containers are running. */
   readonly isSteady: boolean;
   /** Such as `8080/tcp`. */
   readonly ports: readonly string[];
@@ -50,7 +50,7 @@ export interface Old {
   readonly containers: readonly Container[];
 }
 
-/** Holds what a stopped service had, so that a later command can give it back. */
+/** Label that stores a stopped service's replicas and ports, so they can be restored later. */
 const stoppedLabel = 'skep.stopped';
 /** No node has this label. A global service cannot be scaled, so this stops it. */
 const nowhere = 'node.labels.skep.stopped==true';
@@ -124,11 +124,14 @@ function ofContainers(key: string, containers: readonly Container[], { hostname 
   };
 }
 
-/** It has the network of another container. Docker starts it only while that one runs. */
+/** Whether it shares another container's network. Docker can start it only while that container runs. */
 export const joinsNetwork = ({ containers }: Old): boolean =>
   containers.some(({ HostConfig }) => HostConfig.NetworkMode?.startsWith('container:'));
 
-/** With those that have their network. One that ran on would not get it back when the other starts again. */
+/**
+ * Adds the services that share these services' networks. If left running, they would not regain the network after a
+ * restart.
+ */
 export function withJoiners(olds: readonly Old[], all: readonly Old[]): Old[] {
   const found = new Set(olds);
   for (const { containers } of found) {
@@ -141,7 +144,8 @@ export function withJoiners(olds: readonly Old[], all: readonly Old[]): Old[] {
 }
 
 /**
- * `own` have a service in the file, and come in an order in which Docker can start them. `others` are all else that is up. A job is never stopped, because it ends by itself.
+ * `own` are the old services defined in the file, in a valid start order. `others` are all other running services. Jobs
+ * are never stopped, since they finish on their own.
  * @param keys the services that Skep runs
  */
 export function findOld(engine: Engine, { name, services }: Project, keys: readonly string[]) {
@@ -177,7 +181,7 @@ interface Had {
   readonly ports: readonly SwarmPort[];
 }
 
-/** Undefined: Skep has not stopped it, and would not. */
+/** Returns the replicas and ports to restore, or undefined if the service was stopped by something other than Skep. */
 function hadOf({ Mode, EndpointSpec, Labels }: ServiceSpec, isStopped: boolean): Had | undefined {
   if (!isStopped)
     return { replicas: Mode?.Replicated?.Replicas, ports: (EndpointSpec?.Ports ?? []).filter(isIngress) };
@@ -205,13 +209,13 @@ const changed = (
   TaskTemplate: { ...spec.TaskTemplate, Placement: { ...spec.TaskTemplate.Placement, Constraints } },
 });
 
-/** The node on which Swarm must start it again. Elsewhere it would get an empty volume. */
+/** Pins the service to its current node, since it would get an empty volume anywhere else. */
 export const pinOf = ({ service, places, mounts }: Old): string | undefined =>
   service?.Spec.Mode?.Replicated && places.length === 1 && mounts.some((one) => one.isVolume && one.source)
     ? `node.id==${places[0]}`
     : undefined;
 
-/** Undefined: it is so already. */
+/** Returns undefined if the service is already stopped. */
 export function stoppedSpec(old: Old): ServiceSpec | undefined {
   const spec = old.service?.Spec;
   const had = spec && !isStopped(spec) ? hadOf(spec, false) : undefined;
@@ -223,7 +227,7 @@ export function stoppedSpec(old: Old): ServiceSpec | undefined {
   return { ...changed(spec, { ...had, replicas: had.replicas && 0 }, ports, constraints), Labels };
 }
 
-/** Undefined: there is nothing to give back. */
+/** Returns undefined if there is nothing to restore. */
 export function restartedSpec(spec: ServiceSpec): ServiceSpec | undefined {
   const had = isStopped(spec) ? hadOf(spec, true) : undefined;
   const constraints = constraintsOf(spec).filter((one) => one !== nowhere);
@@ -231,8 +235,9 @@ export function restartedSpec(spec: ServiceSpec): ServiceSpec | undefined {
 }
 
 /**
- * The containers that ran before the move. One that has no restart policy and ended earlier had done its work.
- * @param since when the move began, in ms since 1970
+ * Returns the containers that were running before the migration. One that exited earlier with no restart policy had
+ * finished its work.
+ * @param since when the migration started, in ms since 1970
  */
 export const containersBack = ({ containers }: Old, since: number): Container[] =>
   containers.filter(
@@ -242,7 +247,10 @@ export const containersBack = ({ containers }: Old, since: number): Container[] 
       Date.parse(State.FinishedAt ?? '') >= since,
   );
 
-/** The command that starts it again. Docker allows nothing in these names that a shell would read. */
+/**
+ * The command that restarts the old service. No quoting is needed, because Docker names cannot contain shell
+ * metacharacters.
+ */
 export function commandBack(old: Old, since: number, waits: boolean): string | undefined {
   const spec = old.service?.Spec;
   if (spec === undefined) {
@@ -254,7 +262,7 @@ export function commandBack(old: Old, since: number, waits: boolean): string | u
     (one) =>
       `--publish-add published=${Number(one.PublishedPort)},target=${Number(one.TargetPort)}${one.Protocol === 'udp' ? ',protocol=udp' : ''}`,
   );
-  // Without the time limit it would wait for ever for a service that needs the database to be healthy.
+  // Without the timeout, this would wait forever on a service whose health depends on the database.
   const update = 'docker service update';
   const how = spec.Mode?.Global ? `--constraint-rm ${nowhere}` : `--replicas ${Number(had?.replicas)}`;
   return (

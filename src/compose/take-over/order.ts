@@ -9,9 +9,12 @@ import { textsOf } from '../translate/dialled.ts';
 import { joinsNetwork, type Old, type OldMount } from './old.ts';
 
 /**
- * `first`: before Skep starts anything, because no cell can keep two writers apart, or the new one needs its port too.
- * `volume`: when the new one waits only for its Docker volume. `port`: when the new one is ready without the port.
- * `last`: when all is ready.
+ * When an old service stops:
+ * - `first`: before Skep starts anything, because the cell cannot prevent two writers or the new service also needs the
+ * port
+ * - `volume`: once the new service is waiting only for its Docker volume
+ * - `port`: once the new service is ready without the port
+ * - `last`: once everything is ready
  */
 export type Turn = 'first' | 'volume' | 'port' | 'last';
 
@@ -20,7 +23,7 @@ export const serviceFor = ({ services }: ApplicationSpec, { key }: Old): Applica
 
 const withoutSpaces = (text: string | undefined) => text?.replace(/\s/g, '');
 
-/** The entry of the file that stands for this Docker volume. */
+/** Finds the Compose volume that corresponds to this Docker volume. */
 export function entryOf({ services, volumes }: ApplicationSpec, { isVolume, source }: OldMount) {
   const entry = volumes.find(({ adopt }) => isVolume && withoutSpaces(adopt) === withoutSpaces(source));
   const isMounted = services.some(({ lrp }) =>
@@ -52,7 +55,7 @@ export function turnOf(spec: ApplicationSpec, old: Old): Turn {
     return entry !== undefined && entry.driver === undefined;
   };
   const own = serviceFor(spec, old)?.lrp;
-  // A single file travels with the application, and the new one does not write to it.
+  // Single files are uploaded with the application, so the new service does not write to the original.
   const isShared = (mount: OldMount): boolean =>
     holdsData(mount) &&
     !isAdopted(mount) &&
@@ -61,7 +64,7 @@ export function turnOf(spec: ApplicationSpec, old: Old): Turn {
       : allMounts(own ?? {}).some(({ path }) => path === mount.target));
   const hasPorts = heldPorts(spec, old).length > 0;
   if (old.mounts.some(isShared) || own?.networkMode === 'host') return 'first';
-  // Swarm could start an instance that is missing now, just after the cell has looked.
+  // If a replica is missing, Swarm could start it just after the cell's check.
   if (old.mounts.some(isAdopted)) return hasPorts || (old.isUp && !old.isSteady) ? 'first' : 'volume';
   return hasPorts ? 'port' : 'last';
 }
@@ -74,8 +77,8 @@ export const mentions = (text: string, names: readonly string[]): boolean =>
     .some((word) => names.some((name) => [name, `tasks.${name}`].some((one) => one.toLowerCase() === word)));
 
 /**
- * A new service cannot reach an old one. So it waits for the services with data that it names, and one that gets
- * clients waits for all of them. Until then the old one works with the old data.
+ * New services cannot reach old ones, so each waits for the stateful services it mentions, and client-facing services
+ * wait for all of them. Until then, the old service keeps using the old data.
  */
 export function withOrder(spec: ApplicationSpec, project: Project, olds: readonly Old[]): ApplicationSpec {
   const withData = olds
@@ -111,7 +114,7 @@ export function withOrder(spec: ApplicationSpec, project: Project, olds: readonl
   };
 }
 
-/** The ports are open only inside the application, while these old services have them on the hosts. */
+/** Exposes ports only inside the application while the old services still hold them on the hosts. */
 export function withoutPorts(spec: ApplicationSpec, olds: readonly Old[]): ApplicationSpec {
   const held = olds.flatMap(({ ports }) => ports);
   const isFree = (port: Parameters<typeof portText>[0]): boolean => !held.includes(portText(port));
@@ -134,12 +137,12 @@ export function withoutPorts(spec: ApplicationSpec, olds: readonly Old[]): Appli
   return { ...spec, services };
 }
 
-/** A port of the host needs new containers. Nobody answers there until they run, so all are replaced at once. */
+/** Adding a host port requires new containers. Nothing serves the port until they run, so replace them all at once. */
 export function inOneStep(spec: ApplicationSpec): ApplicationSpec {
   const update = { atOnce: rolloutAtOnceMax, steadyMs: 1_000, watchMs: 0 };
   return { ...spec, services: spec.services.map((one) => ({ ...one, update })) };
 }
 
-/** On the way back it starts while Skep still runs, because it has neither data nor ports. */
+/** Whether a rollback can restart the old service while Skep is still running, because it has no data or ports. */
 export const returnsEarly = (spec: ApplicationSpec, old: Old): boolean =>
   turnOf(spec, old) === 'last' && !joinsNetwork(old);

@@ -1,4 +1,4 @@
-/** What speaks against a take-over, and what the plan says about it. */
+/** Validates a takeover and describes it in the plan. */
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import type { Survey } from '../../api/applications/foreign-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -14,16 +14,16 @@ export interface TakeOverFacts {
   readonly engine: Engine;
   readonly own: readonly Old[];
   readonly others: readonly Old[];
-  /** Those of `others` that belong to the same stack. */
+  /** The entries in `others` that belong to the same stack. */
   readonly left: readonly Old[];
   readonly survey: Survey;
   readonly edgeHosts: readonly string[];
-  /** Those that the application has. */
+  /** The application's existing volumes. */
   readonly volumes: readonly Volume[];
-  /** The operator wants these to begin empty. */
+  /** Volumes that the operator wants to start empty. */
   readonly empty: readonly string[];
   readonly deletesData: boolean;
-  /** When the move began, in ms since 1970. */
+  /** When the migration started, in ms since 1970. */
   readonly since: number;
 }
 
@@ -38,7 +38,7 @@ const cellAt = ({ survey }: TakeOverFacts, place: string) =>
 const hostAt = ({ engine }: TakeOverFacts, place: string): string =>
   engine.nodes.find(({ ID }) => ID === place)?.Description?.Hostname ?? place;
 
-/** Skep would take a volume for new, because it cannot see the host that has it. */
+/** Rejects data on a host that Skep cannot see, since it would treat that volume as new. */
 export function refuseUnseenData(facts: TakeOverFacts): void {
   const { spec, own, empty, volumes } = facts;
   for (const old of own) {
@@ -98,7 +98,7 @@ export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): voi
   }
 }
 
-/** Clients of a host that is no edge host would still get the old proxy, and that would find nothing behind it. */
+/** Finds non-edge hosts where clients would still reach the old proxy, which would have no backends left. */
 function bypassOf(facts: TakeOverFacts) {
   const { spec, others, engine, edgeHosts } = facts;
   const proxies =
@@ -195,7 +195,10 @@ function whenText({ spec }: TakeOverFacts, old: Old): string {
   }
 }
 
-/** Those that share nothing with Skep start first, so that clients find them when the routes go. */
+/**
+ * Returns the rollback commands. Services that share nothing with Skep start first, so they are up when the routes are
+ * removed.
+ */
 export function wayBack({ spec, own, since }: TakeOverFacts): string[] {
   const commands = (olds: readonly Old[]) =>
     olds.flatMap((old) => commandBack(old, since, returnsEarly(spec, old)) ?? []);
@@ -238,7 +241,7 @@ export function takeOverLines(facts: TakeOverFacts): string[] {
 
 function warningsOf(facts: TakeOverFacts, up: readonly Old[]): string[] {
   const { spec, others } = facts;
-  // The routing mesh answers on every node, and clients may know only some of them.
+  // Only warn for the routing mesh: it listens on every node, but clients may use just some of them.
   const proxy = bypassOf(facts);
   const callers = up.flatMap((old) => {
     const names = others

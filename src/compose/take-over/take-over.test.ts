@@ -68,7 +68,7 @@ function fixtureOf(
 const turns = ({ own }: TakeOverFacts) => Object.fromEntries(own.map((old) => [old.key, turnOf(spec, old)]));
 const stopped = (old: Old) => ({ ...(old.service as SwarmService), Spec: stoppedSpec(old) ?? expect.fail() });
 
-test('each old service has its turn, and new ones wait for the data', () => {
+test('assigns each old service a stop phase, and makes new services wait for their data', () => {
   const fixture = fixtureOf(all);
   expect(turns(fixture)).toEqual({ db: 'volume', files: 'first', web: 'last', agent: 'last', api: 'port' });
   expect(turns(fixtureOf([db], [], null))).toEqual({ db: 'first' });
@@ -83,7 +83,7 @@ test('each old service has its turn, and new ones wait for the data', () => {
   expect(takeOverLines(fixture)).toContain('  shop_traefik keeps running because it is not being migrated');
 });
 
-test('a stopped service remembers the way back, and a database returns to its node', () => {
+test('a stopped service keeps its rollback settings, and a database returns to its node', () => {
   const before = fixtureOf(all);
   const after = fixtureOf(before.own.map(stopped), [], null);
   expect(after.own.filter((old) => old.isUp || stoppedSpec(old))).toEqual([]);
@@ -101,13 +101,13 @@ test('a stopped service remembers the way back, and a database returns to its no
   expect(back.flatMap((one) => one?.EndpointSpec?.Ports)).toMatchObject([{ PublishedPort: 8080 }]);
 });
 
-test('a container that had ended before the move is not started again', () => {
+test('does not restart a container that exited before the migration', () => {
   const ended = (ms: number) => ({ State: { Running: false, FinishedAt: new Date(ms).toISOString() } });
   const fixture = fixtureOf([], [oldContainer('web', ended(2_000)), oldContainer('worker', ended(5))]);
   expect(wayBack(fixture)).toEqual(['docker start shop-web-1', 'skep down shop --yes']);
 });
 
-test('it refuses whatever would leave data behind, or let two write', () => {
+test('rejects a takeover that would leave data behind or allow two writers', () => {
   const plan = (more: object = {}) => ({ services: [], volumes: [], ...more }) as unknown as ApplicationPlan;
   const refusing = (fixture: TakeOverFacts, more?: object) => () => refuseTakeOver(fixture, plan(more));
   expect(refusing(fixtureOf(all))).not.toThrow();
@@ -133,7 +133,7 @@ test('it refuses whatever would leave data behind, or let two write', () => {
   expect(refusing({ ...fixtureOf([db]), survey })).toThrow('backup is using Docker volume');
 });
 
-test('a container with the network of another stops with it, and starts after it', () => {
+test("a container that shares another's network stops with it and starts after it", () => {
   const ports = { '80/tcp': [{ HostPort: '8080' }] };
   const fixture = fixtureOf(
     [],
@@ -151,7 +151,7 @@ test('a container with the network of another stops with it, and starts after it
   ]);
 });
 
-test('a migration pins the image that runs, and refuses a file that names another', () => {
+test('a migration pins the running image and rejects a file with a different one', () => {
   const imagesOf = (...args: Parameters<typeof fixtureOf>) => runningImages(spec, fixtureOf(...args).own);
   const container = (Image: string, id = 'sha256:1') => oldContainer('db', { Image: id, Config: { Image } });
   const digest = `sha256:${'a'.repeat(64)}`;

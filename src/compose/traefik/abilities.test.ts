@@ -1,4 +1,4 @@
-/** Paths, login services and Traefik's own settings. */
+/** Tests path rewrites, forward auth and Traefik's static configuration. */
 import { describe, expect, test } from 'vitest';
 import { specOf } from '../../../test/kit/applications/compose-apps.ts';
 import { routing, rule, service, through, web } from '../../../test/kit/traefik-labels.ts';
@@ -39,7 +39,7 @@ describe('paths', () => {
     [regex('^/a', '/b?c=d'), /^9 refused The new path contains \?/],
     [regex('^/[[:alpha:]]', '/'), /^8 refused The expression has unsupported syntax/],
     [['stripPrefixRegex.regex=/(a'], /^8 warning .*receive the full path/],
-  ])('%j is named', (settings, said) => expect(through(...settings).said).toMatch(said));
+  ])('reports %j', (settings, said) => expect(through(...settings).said).toMatch(said));
 
   test('keep the order of the middlewares', () => {
     const ordered = (names: string) =>
@@ -67,7 +67,7 @@ describe('paths', () => {
     }));
 });
 
-describe('a login service', () => {
+describe('a forward auth service', () => {
   const address = 'forwardauth.address=http://web:9091';
   const auth = service(
     'auth',
@@ -86,14 +86,14 @@ describe('a login service', () => {
     headers: ['Remote-User', 'Remote-Groups'],
   };
 
-  test('is found by a name of its container, and exposes its port', () => {
+  test('is resolved by container name, and its port is exposed', () => {
     const { reading, said } = routing(auth + guarded);
     const { routes, services } = specOf(translate(reading, new Map()));
     expect([routes, said]).toMatchObject([[{ forwardAuth }], '']);
     expect(services[0]?.lrp.expose).toMatchObject([{ port: 9091 }]);
   });
 
-  test('stays the one of the stack that defines it', () => {
+  test('resolves to the service in the stack that defines the middleware', () => {
     const namesake = '  authelia: {image: other}\n';
     const { middlewares } = routing(auth);
     expect(routing(guarded + namesake, {}, { proxy: middlewares }).routes).toMatchObject([{ forwardAuth }]);
@@ -104,7 +104,7 @@ describe('a login service', () => {
     expect(routing(guarded, {}, stored('')).said).toMatch(/refused .*Run 'skep up' again/);
   });
 
-  test('comes from the labels of version 1 too', () =>
+  test('is also read from Traefik v1 labels', () =>
     expect(web('frontend.rule=Host:a.test', 'frontend.auth.forward.address=http://web:81')).toMatchObject({
       routes: [{ forwardAuth: { guid: 'shop_web', port: 81 } }],
       said: '',
@@ -144,7 +144,7 @@ describe('a login service', () => {
   });
 });
 
-describe("Traefik's own settings", () => {
+describe("Traefik's static configuration", () => {
   /** The first flag is on line 8. */
   function flagged(flags: readonly string[], ...labels: string[]) {
     const all = ['entrypoints.web.address=:80', 'entrypoints.tls.address=:443', ...flags];
@@ -169,7 +169,7 @@ describe("Traefik's own settings", () => {
     [[insecure], { trustedProxies: ['0.0.0.0/0', '::/0'] }],
     [[limit('readTimeout=30m'), limit('writeTimeout=600')], { timeoutMs: 1_800_000 }],
     [[limit('readTimeout=0')], { timeoutMs: 86_400_000 }],
-  ])('%j reaches the route, also of another stack', (flags, fields) => {
+  ])('%j applies to routes, including those of other stacks', (flags, fields) => {
     const { routes, said, middlewares } = flagged(flags);
     expect([routes, said]).toMatchObject([[{ https: 'both', ...fields }], '']);
     expect(routing(service('web', [rule]), {}, { proxy: middlewares }).routes).toEqual(routes);
@@ -180,7 +180,7 @@ describe("Traefik's own settings", () => {
     [insecure, [list]],
     [insecure, ['ratelimit.average=5']],
     [insecure, ['forwardauth.address=http://web']],
-  ])('%s does not let a header fool %j', (flag, settings) => {
+  ])('%s does not let a spoofed header bypass %j', (flag, settings) => {
     const { routes, said } = flagged([flag], ...using(...settings));
     expect([routes.map((route) => route.trustedProxies), said]).toEqual([
       [undefined],
@@ -188,7 +188,7 @@ describe("Traefik's own settings", () => {
     ]);
   });
 
-  test('a list checks the visitor only behind proxies that are all known', () => {
+  test('an allowlist uses the forwarded client IP only if all proxies are trusted', () => {
     const behind = (flag: string, strategy: string) =>
       flagged([flag], ...using(list, `ipallowlist.ipstrategy.${strategy}`));
     for (const strategy of ['depth=1', 'excludedips=10.0.0.0/8'])
@@ -223,7 +223,7 @@ describe("Traefik's own settings", () => {
     expect(said).toContain(words);
   });
 
-  test('a key of a file is named too', () =>
+  test('also warns about unsupported keys in a configuration file', () =>
     expect(
       routing(service('web', [rule]), { 'a.toml': '[tracing.otlp]\n[log]\nlevel = "INFO"' }).said,
     ).toMatch(/^0 warning .*does not support tracing[^\n]*$/));
@@ -236,7 +236,7 @@ describe("Traefik's own settings", () => {
   });
 });
 
-describe('what would take long', () => {
+describe('input that would be slow to process', () => {
   test.each([
     [`r.a.rule=${'('.repeat(4_000)}Host(\`a.test\`)${')'.repeat(4_000)}`, /too many parentheses/],
     [`r.a.rule=${'('.repeat(200_000)}`, /longer than 8192/],
@@ -260,7 +260,7 @@ test.each([
   ['http.router.a.priority=1', /^7 warning This Traefik label is not recognized/],
   ['s.a.loadbalancer.server.scheme=grpc', /Check loadbalancer\.server\.scheme/],
   ['s.a.loadbalancer.server.url=http://a:80', /Check loadbalancer\.server\.url/],
-])('the label %s is named', (label, said) => expect(web(rule, label).said).toMatch(said));
+])('reports the label %s', (label, said) => expect(web(rule, label).said).toMatch(said));
 
 test.each([
   ['address=http://bob:pw@auth:9091/v', /^8 refused Skep routes do not send credentials[^\n]*$/],
@@ -269,7 +269,7 @@ test.each([
   expect(through(`forwardauth.${setting}`).said).toMatch(said),
 );
 
-test('the address of a login service opens its port, also if only other stacks use it', () => {
+test('a forward auth address exposes its port, even if only other stacks use it', () => {
   const { reading } = routing(
     service('auth', ['m.sso.forwardauth.address=http://auth:8000/v'], 'init: true'),
   );

@@ -1,4 +1,4 @@
-/** What one router asks for: a route for each host and path of its rule. */
+/** Converts a router into claims: one route per host and path in its rule. */
 import { lrpNameOf } from '../../model/application-names.ts';
 import { whyReserved } from '../../model/reserved-ports.ts';
 import { anyHost, applicationRouteSchema, barePath, isGuarded, type RouteSpec } from '../../model/route.ts';
@@ -21,7 +21,7 @@ export interface Claim {
   readonly route: RouteSpec;
   readonly scheme: Entrance['scheme'];
   readonly toHttps: boolean;
-  /** Among the routers that fit a request, Traefik takes the highest. */
+  /** Traefik picks the matching router with the highest priority. */
   readonly priority: number;
   readonly location: Location;
 }
@@ -44,7 +44,7 @@ export function claimsOf(router: Router, around: Surroundings): Claim[] {
     entrance,
     effects: effectsOf(router, entrance, around),
   }));
-  // Requests that lose their router go to a wider route, which does not check them.
+  // Dropping a protected router is an error, because its requests would fall through to a broader, unprotected route.
   const leaveOut = (why: string): Claim[] =>
     (entrances.some(({ effects }) => isGuarded(effects.fields))
       ? location.refuse(
@@ -117,7 +117,7 @@ function reportOwn({ settings, location }: Router, definitions: Definitions): un
   );
 }
 
-/** `tls.domains`. The host of a route decides which certificate Skep gets. */
+/** Reports on `tls.domains`. Skep requests certificates by route hostname instead. */
 function reportDomains({ settings }: Router, matches: readonly Match[]): void {
   const labels = settings.filter(({ key }) => key.startsWith('tls.domains'));
   const names = labels.flatMap(({ value }) => value.split(',')).map((name) => asciiHost(name.trim()));
@@ -224,8 +224,8 @@ function httpFields(
 }
 
 /**
- * The guards of a route go by the address that a trusted proxy names, and those of Traefik by the one that connects. Where
- * that differs, the guard comes first.
+ * Skep's access checks use the address forwarded by a trusted proxy, while Traefik's use the connecting address. Where
+ * the two differ, keeping the check safe takes precedence over trusting the proxy.
  */
 function trustOf(
   { trusts, redirects }: Entrance,

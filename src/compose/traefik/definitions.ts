@@ -1,6 +1,6 @@
 /**
- * What routers name: middlewares (`NAME`, `NAME@file`, `tcp:NAME`), entry points (`NAME@entrypoint`) and options of
- * TLS (`NAME@tls`). An application stores its own, so that the stacks of other applications find them.
+ * Definitions that routers refer to: middlewares (`NAME`, `NAME@file`, `tcp:NAME`), entry points (`NAME@entrypoint`)
+ * and TLS options (`NAME@tls`). Each application stores its own, so that others can use them.
  */
 import type { ApplicationSpec } from '../../model/application.ts';
 import { type Settings, settingsOf } from './settings.ts';
@@ -21,7 +21,7 @@ export class Definitions {
   readonly #own = new Map<string, Definition[]>();
   readonly #others = new Map<string, Definition[]>();
 
-  /** @param others by application */
+  /** @param others other applications' definitions, by application name */
   constructor(others: ReadonlyMap<string, Stored>) {
     for (const [application, stored] of others) {
       for (const [name, record] of Object.entries(stored)) {
@@ -35,7 +35,7 @@ export class Definitions {
     this.#own.set(name, [...(this.#own.get(name) ?? []), { by, settings }]);
   }
 
-  /** The application's own definition wins. `conflict` names two that differ. */
+  /** Prefers the application's own definition. `conflict` names two sources that disagree. */
   get(name: string): { readonly found?: Settings; readonly conflict?: string } {
     const [first, ...rest] = this.#own.get(name) ?? this.#others.get(name) ?? [];
     if (first === undefined) return {};
@@ -47,7 +47,7 @@ export class Definitions {
     return [...new Set([...this.#own.keys(), ...this.#others.keys()])];
   }
 
-  /** The application's own Traefik has all entry points that count. */
+  /** Returns the application's own entry points, or those of other applications if it has none. */
   entryPoints(): string[] {
     const [own = [], others = []] = [this.#own, this.#others].map((all) =>
       [...all.keys()].filter((name) => name.endsWith('@entrypoint')),

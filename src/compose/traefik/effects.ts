@@ -1,4 +1,4 @@
-/** What the middlewares of a router do, in the terms of a route. */
+/** The effects of a router's middlewares, expressed as route settings. */
 import type { RouteSpec } from '../../model/route.ts';
 import type { Rewrite } from '../../model/route-rewrite.ts';
 import type { Project } from '../read/project.ts';
@@ -11,22 +11,25 @@ export interface Effects {
   readonly fields: {
     -readonly [Key in 'users' | 'allowFrom' | 'rateLimit' | 'maxBodyBytes' | 'forwardAuth']?: RouteSpec[Key];
   };
-  /** By their names in small letters. */
+  /** Keyed by lowercase header name. */
   readonly requestHeaders: Headers;
   readonly responseHeaders: Headers;
-  /** These two depend on the host and the path, so each route decides about them. */
+  /** `pathSteps` and `redirects` depend on the host and path, so they are resolved per route. */
   readonly pathSteps: ({ readonly prefixes: readonly string[] } | { readonly rewrite: Rewrite })[];
   readonly redirects: { readonly settings: Settings; readonly at: Voice }[];
   toHttps: boolean;
-  /** Present: the list of addresses is for the client behind a proxy, and not for whoever connects. */
+  /** Set if the allowlist applies to the client behind a proxy rather than to the connecting address. */
   behindProxy?: { readonly skips: readonly string[]; readonly at: Voice };
-  /** `true`: Traefik too tells the login service what a trusted proxy says of the client. */
+  /** True if Traefik passes a trusted proxy's forwarded headers to the auth service. */
   loginTrusts?: boolean;
 }
 
 export type Voice = Pick<Location, 'refuse' | 'warn' | 'note'>;
 
-/** @param at speaks at the line of a setting. For a middleware from elsewhere, it speaks at the label that names it. */
+/**
+ * @param at reports findings at a setting's line or, for a middleware defined elsewhere, at the label that references
+ * it
+ */
 export type Apply = (
   settings: Settings,
   effects: Effects,

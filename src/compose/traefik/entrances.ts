@@ -1,18 +1,18 @@
-/** The entry points of a router: whether clients come with TLS, on which port, and what they pass there. */
+/** Resolves a router's entry points: their port, TLS mode and middlewares. */
 import { some } from '../translate/location.ts';
 import type { Definitions } from './definitions.ts';
 import type { Router } from './routers.ts';
 import { find, isOn, isTrue, listOf, type Settings, under, valueOf } from './settings.ts';
 
 export interface Entrance {
-  /** Absent: nobody knows. */
+  /** Undefined if unknown. */
   readonly port: number | undefined;
-  /** `unknown`: the router names no entry point, and Traefik's settings are not here. */
+  /** `unknown` if the router has no entry point and Traefik's static configuration is unavailable. */
   readonly scheme: 'http' | 'https' | 'unknown';
-  /** It sends every client to HTTPS. */
+  /** Whether it redirects all clients to HTTPS. */
   readonly redirects: boolean;
   readonly middlewares: readonly string[];
-  /** The proxies whose `X-Forwarded-For` counts. */
+  /** The proxies whose `X-Forwarded-For` is trusted. */
   readonly trusts?: string[] | undefined;
   readonly timeoutMs?: number | undefined;
 }
@@ -27,7 +27,7 @@ function namesOf({ settings, protocol }: Router, definitions: Definitions) {
   const defaults = known.filter((name) => isTrue(valueOf(of(name), 'default')));
   const open = known.filter((name) => !find(of(name), 'closed'));
   const web = open.filter((name) => /^(80|443)$/.test(valueOf(of(name), 'port') ?? ''));
-  // A router without entry points is on all of them. The closed ones add nothing to the open ones.
+  // A router without entry points listens on all of them. Restricted ones add nothing to the open ones.
   const names =
     [named, defaults, protocol === 'http' ? web : [], open, known].find((list) => list.length > 0) ?? [];
   return { names, open };
@@ -101,7 +101,7 @@ export function entrancesOf(router: Router, definitions: Definitions): Entrance[
   });
 }
 
-/** Options of TLS may demand a certificate from each client. */
+/** Checks the TLS options, which may require client certificates. */
 function checkTlsOptions(
   written: string | undefined,
   { settings, location: ruleLocation }: Router,

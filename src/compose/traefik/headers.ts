@@ -1,9 +1,9 @@
-/** The middleware `headers`. */
+/** The `headers` middleware. */
 import { routeShape } from '../../model/route.ts';
 import type { Apply } from './effects.ts';
 import { isFalse, isTrue, type Settings, valueOf } from './settings.ts';
 
-/** Settings whose value is that of a header of the answer. */
+/** Settings that map directly to a response header's value. */
 const valued = new Map([
   ['customframeoptionsvalue', 'X-Frame-Options'],
   ['custombrowserxssvalue', 'X-XSS-Protection'],
@@ -30,7 +30,7 @@ function strictTransport(settings: Settings, seconds: string): string {
 }
 
 export const headers: Apply = (settings, effects, at) => {
-  // A value of its own wins over a switch for the same header.
+  // An explicit value overrides a boolean option for the same header.
   for (const one of settings.toSorted((a, b) => Number(switched.has(b.key)) - Number(switched.has(a.key)))) {
     const { key, written, value } = one;
     const set = (into: typeof effects.requestHeaders, name: string, text: string): void => {

@@ -1,4 +1,4 @@
-/** The middleware `forwardauth`. Whatever could let in somebody whom Traefik kept out stops the plan. */
+/** The `forwardauth` middleware. Any difference that could admit a client that Traefik would deny stops the plan. */
 import { didYouMean } from '../../base/core/words.ts';
 import { withPort } from '../../model/address.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
@@ -25,7 +25,10 @@ function lrpCalled(host: string, { name: application, services, networks }: Proj
   return name === undefined ? undefined : lrpNameOf(application, name);
 }
 
-/** Other applications use the stored middleware, and only the name of the LRP means the same to them. */
+/**
+ * Rewrites the auth address to use the LRP name, which also resolves for other applications that use the stored
+ * middleware.
+ */
 export const withLoginLrp = (middleware: Settings, project: Project): Settings =>
   middleware.map((one) => {
     const [, host, port, rest = ''] =
@@ -34,7 +37,10 @@ export const withLoginLrp = (middleware: Settings, project: Project): Settings =
     return guid ? { ...one, value: `http://${withPort(guid, port ?? 80)}${rest}` } : one;
   });
 
-/** A route always tells the login service what it knows of the client, and passes `Location` on as it is. */
+/**
+ * Supported settings. Routes always send the client's details to the auth service and pass `Location` through
+ * unchanged.
+ */
 const honoured = /^(address|authresponseheaders(\[\d+\])?|trustforwardheader|preservelocationheader)$/;
 
 const leftOut: readonly (readonly [RegExp, string])[] = [
@@ -92,7 +98,7 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
       'Skep routes do not send credentials to the forward auth service. Remove them from the address.',
     );
   const [, host = '', port = 80, rest = ''] = addressForm.exec(address?.value ?? '') ?? [];
-  // A name from another stack means a service of this one only if Traefik could reach it.
+  // A name from another stack resolves to one of this stack's services only if Traefik could reach that service.
   const own = lrpCalled(host, project, address?.location === undefined);
   const headers = listOf(settings, 'authresponseheaders');
   const { data, error } = forwardAuthSchema.safeParse({

@@ -1,4 +1,4 @@
-/** Applies middlewares. One that may protect something and cannot be honoured is refused. */
+/** Applies middlewares. Rejects any unsupported one that might restrict access. */
 
 import { didYouMean } from '../../base/core/words.ts';
 import { isIpv6Range, networkRange } from '../../model/ip.ts';
@@ -37,7 +37,7 @@ const basicAuth: Apply = (settings, { fields, requestHeaders }, at) => {
     voice.refuse('The list of basic authentication users is empty.');
   fields.users = lines.flatMap((line, index) => {
     const [name, written = ''] = cut(line, ':');
-    // Traefik reads only the 60 characters that a hash of bcrypt has.
+    // Traefik reads only the first 60 characters, the length of a bcrypt hash.
     const hash = written.startsWith('$2') ? written.slice(0, 60) : written;
     const who = `user ${index + 1} in the list`;
     if (isTooSlow(hash))
@@ -154,7 +154,7 @@ const kinds = new Map<string, Apply>([
   ['inflightconn', leftOut('Skep does not limit concurrent connections.')],
 ]);
 
-/** The values of other kinds are never used, and may be keys of a plugin. */
+/** Values of unknown middleware kinds are never used, and may be a plugin's API keys. */
 export const isKnownKind = (key: string): boolean => kinds.has(cut(key, '.')[0]) || key.startsWith('chain.');
 
 export interface Use {
@@ -164,14 +164,14 @@ export interface Use {
   /** The label that names the middlewares. */
   readonly location: Location;
   readonly protocol: 'http' | 'tcp';
-  /** Each middleware counts once for a router, which also ends a chain that names itself. */
+  /** Each middleware is applied once per router, which also breaks cyclic chains. */
   readonly seen: Set<string>;
 }
 
 const toHttpsByName =
   /^(https?[-_]?)?(redirect|redir)([-_]?(to)?[-_]?https)?$|^(force|to)[-_]?https$|^https[-_]?only$/;
 
-/** Whether these middlewares only send clients to HTTPS, as routes do by themselves. */
+/** Whether these middlewares only redirect to HTTPS, which routes do automatically. */
 export const onlyToHttps = (names: readonly string[], definitions: Definitions): boolean =>
   names.length > 0 &&
   names.every((written) => {
@@ -182,7 +182,7 @@ export const onlyToHttps = (names: readonly string[], definitions: Definitions):
     );
   });
 
-/** @param provider of whoever names them: a name without `@` is looked up there */
+/** @param provider the default provider for names without `@` */
 export function applyNamed(names: readonly string[], provider: string, use: Use): void {
   for (const written of names) {
     const [name, at = provider] = cut(written.toLowerCase(), '@');

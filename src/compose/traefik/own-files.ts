@@ -1,4 +1,4 @@
-/** Finds Traefik's own files among those of `-f`, and reads them: static and dynamic, in YAML or TOML. */
+/** Picks out and parses the Traefik configuration files passed with `-f`: static or dynamic, YAML or TOML. */
 import { parse, TomlError } from 'smol-toml';
 import { Files, givenFile } from '../read/files.ts';
 import type { Finding } from '../read/finding.ts';
@@ -11,7 +11,7 @@ import { staticRemarks } from './statics.ts';
 
 export interface SortedFiles {
   readonly compose: readonly string[];
-  /** Of all of Traefik's files together. */
+  /** The combined settings from all Traefik files. */
   readonly settings: readonly Setting[];
   readonly findings: readonly Finding[];
 }
@@ -27,7 +27,7 @@ export function sortFiles(names: readonly string[], read: ReadRequest['read']): 
   let settings: Setting[] = [];
   try {
     for (const file of names) {
-      // The reader reports what is wrong with a file that may be a Compose file.
+      // Leave errors in a possible Compose file for the Compose reader to report.
       const isToml = tomlName.test(file);
       const text = (isToml ? files : new Files(read, new Report())).text(givenFile(file)) ?? '';
       if (isToml || (traefikKey.test(text) && !composeKey.test(text))) {

@@ -1,4 +1,4 @@
-/** The file's own Traefik: Skep reads its entry points, and leaves it out. */
+/** Handles a Traefik service in the Compose file: reads its entry points and omits the service. */
 import { ipRangeSchema } from '../../model/ip.ts';
 import type { Named, Project, Service } from '../read/project.ts';
 import { durationMs } from '../read/units.ts';
@@ -17,7 +17,7 @@ import {
 
 export const isTraefik = ({ image = '' }: Service): boolean => /(^|\/)traefik(:[^/]*|@.*)?$/.test(image);
 
-/** From its flags and its variables. */
+/** Reads the static configuration from the service's flags and environment. */
 export function staticSettingsOf(
   { command = [], entrypoint = [], environment = {} }: Service,
   location: Location,
@@ -56,8 +56,8 @@ function oldEntryPoint(text: string, location: Location): Setting[] {
 const [usualTimeoutMs, longestTimeoutMs] = [60_000, 86_400_000];
 
 /**
- * A limit of Traefik for a whole request, as the timeout of a route. 0 means none. Undefined: it is shorter than the
- * silence that routes allow anyway, and as a timeout it would cut answers that Traefik waited for.
+ * Converts a Traefik request time limit (0 means none) to a route timeout. Returns undefined if it is below the default
+ * idle timeout, where it would cut off responses that Traefik waited for.
  */
 export function timeLimitMs(text: string): number | undefined {
   const ms = durationMs(/^\d+$/.test(text) ? `${text}s` : text);
@@ -71,8 +71,8 @@ function trustedOf(own: Settings): string[] {
 }
 
 /**
- * What routes must know of each entry point. `port` is the one that clients dial. `closed` says why not everybody
- * gets in there, in a way that a route cannot repeat.
+ * Extracts each entry point's route settings. `port` is the port that clients connect to. `closed` describes an access
+ * restriction that a route cannot reproduce.
  */
 export function entryPointsOf(settings: Settings, traefik: Service | undefined): Map<string, Setting[]> {
   const defaults = listOf(settings, 'defaultentrypoints').map((name) => name.toLowerCase());
@@ -127,7 +127,7 @@ const usesOf = (service: Service) => ({
   configs: (service.configs ?? []).map(({ source }) => source),
 });
 
-/** Also leaves out what only these services use. */
+/** Also removes resources that only these services use. */
 export function withoutServices(project: Project, names: readonly string[]): Project {
   const stays = (name: string): boolean => !names.includes(name);
   const services = Object.create(null) as Record<string, Service>;

@@ -1,4 +1,4 @@
-/** The middlewares that change the path, as the rewrites of a route. */
+/** Converts path-changing middlewares to route rewrites. */
 import { barePath, coversPath } from '../../model/route.ts';
 import { type Rewrite, rewriteSchema } from '../../model/route-rewrite.ts';
 import type { Apply, Effects } from './effects.ts';
@@ -11,7 +11,7 @@ const anyAtStart = (expressions: readonly string[]): string =>
     ? `^${expressions[0]}`
     : `^(?:${expressions.join('|')})`;
 
-/** The rewrite, or why no route can have it. */
+/** Returns the rewrite, or an error message if it is invalid. */
 function checked(rewrite: Rewrite): Rewrite | string {
   const issue = rewriteSchema.safeParse(rewrite).error?.issues[0];
   if (issue === undefined) return rewrite;
@@ -19,7 +19,7 @@ function checked(rewrite: Rewrite): Rewrite | string {
   return `The ${issue.path[0] === 'to' ? 'new path' : 'expression'} ${why}.`;
 }
 
-/** A changed path may keep clients within a part of the application, so one that cannot be made stops the plan. */
+/** An unsupported rewrite stops the plan, because it may be what confines clients to part of the application. */
 function add(result: Rewrite | string, { pathSteps }: Effects, at: Parameters<Apply>[2]): void {
   if (typeof result === 'string') at().refuse(result);
   else pathSteps.push({ rewrite: result });
@@ -37,7 +37,7 @@ export const replacePath: Apply = (settings, effects, at) => {
 
 const token = /\\.|\[\^?(?:\\.|[^\]\\])*\]|\(\?P?<\w+>|\(\??|./gs;
 
-/** Go's expression without the names of its groups, and these names in their order. */
+/** Converts a Go regular expression to use unnamed groups, and returns the group names in order. */
 function fromGo(expression: string) {
   const groups: string[] = [];
   let [depth, hasChoice] = [0, false];
@@ -59,7 +59,7 @@ export const replacePathRegex: Apply = (settings, effects, at) => {
     return at().refuse(`"regex" is required, and must be at most ${maxLength} characters long.`);
   const { text: from, groups, matchesOnce } = fromGo(regex);
   let problem: string | undefined;
-  // Go takes the longest name: `$1x` is the group "1x". One that the expression lacks stands for nothing.
+  // Go takes the longest name, so `$1x` is group "1x". Unknown groups expand to an empty string.
   const to = (valueOf(settings, 'replacement') ?? '').replace(/\$(?:\{(\w+)\}|(\w+))|\$/g, (all, a, b) => {
     const name = String(a ?? b ?? '');
     const number = /^(0|[1-9]\d*)$/.test(name) ? Number(name) : groups.indexOf(name) + 1 || Number.NaN;
@@ -82,7 +82,7 @@ export const replacePathRegex: Apply = (settings, effects, at) => {
 };
 
 export const stripPrefixRegex: Apply = (settings, { pathSteps }, at) => {
-  // Only in a label does a comma part the expressions.
+  // Commas separate expressions only in labels.
   const listed = settings.filter(({ key }) => key.startsWith('regex[')).map(({ value }) => value);
   const all = listed.length > 0 ? listed : listOf(settings, 'regex');
   const from = anyAtStart(all.map((one) => fromGo(one.slice(0, 2 * maxLength)).text.replace(/^\^/, '')));
@@ -101,15 +101,15 @@ export interface PathChange {
   readonly path: string;
   readonly strips: boolean;
   readonly rewrite: readonly Rewrite[];
-  /** For `X-Forwarded-Prefix`, where a rewrite removes it. */
+  /** The `X-Forwarded-Prefix` value, if a rewrite strips the prefix. */
   readonly prefix?: string | undefined;
 }
 
 const asRoutePath = (prefix: string): string => (prefix.endsWith('/') ? prefix.slice(0, -1) : `${prefix}*`);
 
 /**
- * What happens to the paths of a route. `stripPath` is preferred, because it tells the instance the prefix. A prefix that
- * only some requests have gets a route of its own for that.
+ * Computes a route's path changes. Prefers `stripPath`, which passes the prefix to the instance, so a prefix that only
+ * some requests have gets its own route.
  */
 export function pathChanges({ pathSteps }: Effects, path: string, stripsOwn: boolean): PathChange[] {
   const isOwn = (prefix: string): boolean =>

@@ -1,4 +1,4 @@
-/** Real stacks. A model wrote their expected answers from the documentation of Docker and Traefik. */
+/** Tests real stacks. A model wrote the expected results from the Docker and Traefik documentation. */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -36,19 +36,22 @@ interface Expected {
   configs?: Names;
 }
 
-/** As `docker stack deploy` gets them: from the shell, where a `$` in a value means nothing. */
+/** Passes variables through the shell, as `docker stack deploy` requires. A `$` in a value is literal there. */
 function shell(): Record<string, string> {
   const lines = readFileSync(join(sharedCompose, 'stacks/env'), 'utf8').trim().split('\n');
   return Object.fromEntries(lines.map((line) => line.split(/=(.*)/s)));
 }
 
-/** The translation stops at a mount from the home folder and at an encrypted network. The answers judge only labels. */
+/**
+ * Patches home directory mounts and encrypted networks, which the translation rejects. The expected results cover only
+ * labels.
+ */
 const mended = (path: string): string | undefined =>
   readFromDisk(path)
     ?.replaceAll('"~/', '"/home/')
     .replace(/^ +encrypted:.*/m, '');
 
-/** In the words of the expected answers. */
+/** Converts a route to the format of the expected results. */
 function described(route: RouteSpec, project: Project): Fields[] {
   const { protocol, host, path, https, redirect, requestHeaders = [], responseHeaders = [] } = route;
   const headers = [...requestHeaders, ...responseHeaders].map(({ name }) => name);
@@ -119,7 +122,7 @@ describe.skipIf(because(noSharedCompose))('the stacks of ../shared/compose', () 
     });
     const actual = routes.flatMap((route) => described(route, project));
     if (expected.routes) expectRoutes(actual, expected);
-    // The answers are older than the logins of routes.
+    // The expected results predate forward auth support.
     const hasLogin = expected.file.startsWith('forward-auth/');
     if (hasLogin) expect(routes).toMatchObject([{ forwardAuth: { port: 4181 } }]);
     for (const one of hasLogin ? [] : (expected.refused ?? []))

@@ -1,9 +1,12 @@
-/** The middleware `redirectregex`, where it sends all requests of a route to one address, or to one other host. */
+/** Converts `redirectregex` when it sends all of a route's requests to one URL or one other host. */
 import { anyHost, barePath, type RouteSpec } from '../../model/route.ts';
 import type { Effects } from './effects.ts';
 import { isTrue, valueOf } from './settings.ts';
 
-/** Plain text, a few optional pieces, and a group for the rest. More could treat the requests of one route differently. */
+/**
+ * Allows literal text, a few optional parts and a trailing catch-all group. Anything more could treat a route's
+ * requests differently.
+ */
 const simple =
   /^\^?(?:[\w/:-]|\\[./]|\.|(?<=http)s\?|\((?:\?:)?(?:www\\?\.|https\?|http\|https)\)\??|(?<=\/)\?|\(\.\*\))*?(?:\(\/?\.[*+]\)|\.[*+])?\$?$/;
 
@@ -13,7 +16,7 @@ export function redirectOf({ redirects }: Effects, host: string, path: string, s
   for (const { settings, at } of redirects) {
     const [regex = '', replacement = ''] = [valueOf(settings, 'regex'), valueOf(settings, 'replacement')];
     if (regex === '') continue;
-    // Each optional piece doubles the ways that the expression may have to try.
+    // Limit optional parts, since each can double the backtracking.
     const isUsable =
       regex.length <= 300 &&
       regex.split('.*').length <= 3 &&
@@ -32,7 +35,7 @@ export function redirectOf({ redirects }: Effects, host: string, path: string, s
   return {};
 }
 
-/** Applies the expression to some addresses of the route. Undefined: no redirect of a route does the same. */
+/** Tests the expression on sample URLs for the route. Returns undefined if no route redirect is equivalent. */
 function tried(regex: RegExp, replacement: string, site: string, path: string): Outcome | undefined {
   const bare = barePath(path);
   const paths = path.endsWith('$') ? [bare] : [bare || '/', `${bare}/a`, `${bare}/b/c?d`];
@@ -46,7 +49,8 @@ function tried(regex: RegExp, replacement: string, site: string, path: string): 
   );
   const [first] = results;
   if (results.every((one) => one === undefined)) {
-    // It is for another host, as when `www` and the bare name share a router. Or it is for paths that were not tried.
+    // No sample matched, so the expression targets either another host (as when `www` and the bare name share a router)
+    // or other paths.
     return /^\^?https?\??:\\?\/\\?\/[\w\\.-]+\\?\/?\(?\/?\.[*+]\)?\$?$/.test(regex.source) ? {} : undefined;
   }
   if (first === undefined || !/^https?:\/\//.test(first)) return undefined;

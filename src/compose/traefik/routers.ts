@@ -1,4 +1,4 @@
-/** The routers in the labels of a service, in one form for all three versions of Traefik. */
+/** Reads routers from a service's labels, normalizing Traefik v1, v2 and v3. */
 
 import { imagePort } from '../../model/route.ts';
 import type { Service } from '../read/project.ts';
@@ -17,7 +17,7 @@ import {
   valueOf,
 } from './settings.ts';
 
-/** The labels of a container or those under `deploy`, without `traefik.`. Traefik reads each set by itself. */
+/** Container or `deploy` labels, without the `traefik.` prefix. Traefik reads each set separately. */
 export interface Labels {
   readonly name: string;
   readonly service: Service;
@@ -30,20 +30,20 @@ export interface Labels {
 export interface Backend {
   readonly name: string;
   readonly owner: Labels;
-  /** Below `loadbalancer`. */
+  /** The settings under `loadbalancer`. */
   readonly settings: Settings;
 }
 
 export interface Router {
   readonly protocol: 'http' | 'tcp';
   readonly owner: Labels;
-  /** With the keys of version 3. */
+  /** Normalized to v3 keys. */
   readonly settings: Settings;
   readonly location: Location;
   readonly parse: (rule: string) => Match[];
-  /** The name of its backend. Absent: it names none, and the labels have several. */
+  /** The backend's name. Undefined if the router sets none and the labels define several. */
   readonly backend: string | undefined;
-  /** Version 1 has its middlewares in the router. */
+  /** Traefik v1 defines middlewares inline in the router. */
   readonly inline: readonly Settings[];
 }
 
@@ -143,7 +143,7 @@ function oldRouters(owner: Labels): Found {
   return { routers: all.map(({ router }) => router), backends: all.map(({ backend }) => backend) };
 }
 
-/** The first that fits counts. */
+/** Maps v1 keys to current ones. The first match wins. */
 const oldKeys: readonly (readonly [RegExp, string])[] = [
   [/^port$/, 'backend.server.port'],
   [/^protocol$/, 'backend.server.scheme'],
@@ -208,7 +208,7 @@ export function reach({ owner, settings }: Backend): Reached | string {
     ...ports.filter(({ protocol }) => protocol === 'tcp').map(({ target }) => target),
   ]);
   const written = valueOf(settings, 'server.port');
-  // In the network of a host or of another service, the image does not show the port.
+  // With host networking or another service's network, the port cannot be inferred from the image.
   const isUnknown = exposed.length === 0 && (owner.service.network_mode ?? 'bridge') !== 'bridge';
   if (written === undefined && (owner.isOfSwarm || isUnknown)) {
     return `no label specifies the port for ${owner.name}. Add traefik.http.services.${owner.name}.loadbalancer.server.port`;

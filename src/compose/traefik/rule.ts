@@ -4,13 +4,13 @@ import { anyHost, coversPath, routeHostSchema, routeShape } from '../../model/ro
 /** An absent field matches everything. */
 export interface Match {
   readonly host?: string;
-  /** As a route has it. */
+  /** In route path syntax. */
   readonly path?: string;
-  /** Version 1 can remove the path in the rule. */
+  /** Traefik v1 can strip the path as part of the rule. */
   readonly strips?: boolean;
 }
 
-/** `isMalformed`: Traefik cannot read it either. Otherwise no route can say the same. */
+/** `isMalformed` means Traefik would reject the rule too. Otherwise it is valid but has no route equivalent. */
 export class RuleProblem extends Error {
   readonly isMalformed: boolean;
 
@@ -23,7 +23,7 @@ export class RuleProblem extends Error {
 const maxMatches = 200;
 const maxLength = 8_192;
 
-// It only computes, but the types of a core have no globals of Node.
+// `URL` is pure, but core modules are compiled without Node's global types.
 declare const URL: { parse(text: string): { readonly hostname: string } | null };
 
 /** As browsers send it: `büro.test` is `xn--bro-hoa.test`. */
@@ -41,7 +41,7 @@ function hostOf(text: string): Match {
 const anyName = /^(\.[+*]|\{\w+:\.[+*]\})$/;
 const anyLabel = /^(\{\w+(:(\.[+*]|\[[^\]]+\][+*]))?\}|\(?(\.[+*]|\[[^\]]+\][+*])\)?)(?=\\?\.)/;
 
-/** Only the expressions for any name, for one name, and for any first label. */
+/** Supports only patterns for any host, a single host or a wildcard first label. */
 function hostPatternOf(text: string): Match {
   const pattern = text.replace(/^\^|\$$/g, '');
   if (anyName.test(pattern)) return { host: anyHost };
@@ -89,7 +89,7 @@ function matchesOf(name: string, values: readonly string[]): Match[] {
 export const coversHost = (outer: string, inner: string): boolean =>
   outer === inner || outer === anyHost || outer === inner.replace(/^[^.]+\./, '*.');
 
-/** The narrower of two. Null: they exclude each other. */
+/** Returns the narrower of the two, or null if they are disjoint. */
 function narrower(
   a: string | undefined,
   b: string | undefined,

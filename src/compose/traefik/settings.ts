@@ -2,12 +2,12 @@
 import { isObject, type Location } from '../translate/location.ts';
 
 export interface Setting {
-  /** In small letters, because Traefik ignores case. */
+  /** Lowercased, because Traefik ignores case. */
   readonly key: string;
-  /** The key as it was written, which counts for the name of a header. */
+  /** The key in its original case, which matters for header names. */
   readonly written: string;
   readonly value: string;
-  /** Absent: it stands in no Compose file of this application. */
+  /** Absent if the setting does not come from this application's Compose files. */
   readonly location?: Location | undefined;
 }
 
@@ -27,7 +27,7 @@ export function under(settings: Settings, key: string): Setting[] {
     .map((one) => setting(one.written.slice(key.length + 1), one.value, one.location));
 }
 
-/** By the first step of their keys, and without it. */
+/** Groups settings by their first key segment, and strips that segment. */
 export function byName(settings: Settings): Map<string, Setting[]> {
   const groups = Map.groupBy(settings, ({ key }) => key.split('.')[0] ?? '');
   return new Map([...groups].map(([name, own]) => [name, under(own, name)]));
@@ -41,11 +41,11 @@ export const valueOf = (settings: Settings, key: string): string | undefined => 
 export const isTrue = (value: string | undefined): boolean => /^(true|t|1)$/i.test(value ?? '');
 export const isFalse = (value: string | undefined): boolean => /^(false|f|0)$/i.test(value ?? '');
 
-/** A part such as `tls` is on if anything stands below it. */
+/** A section such as `tls` is enabled if it has any settings under it. */
 export const isOn = (settings: Settings, key: string): boolean =>
   under(settings, key).some((one) => one.key !== '' || !isFalse(one.value));
 
-/** The settings that are set, besides these. */
+/** Returns the enabled settings that do not match `known`. */
 export const besides = (settings: Settings, known: RegExp): Setting[] =>
   settings.filter(({ key, value }) => !known.test(key) && !isFalse(value));
 
@@ -57,7 +57,7 @@ export const listOf = (settings: Settings, key: string): string[] =>
     .map((item) => item.trim())
     .filter((item) => item !== '');
 
-/** What a file holds. A table without keys, such as `tls: {}`, switches that part on. */
+/** Flattens a file's content. An empty table, such as `tls: {}`, enables that section. */
 export function flatten(value: unknown, key = ''): Setting[] {
   if (Array.isArray(value)) return value.flatMap((item, at) => flatten(item, `${key}[${at}]`));
   if (!isObject(value)) return [setting(key, String((value as string | number | boolean | null) ?? ''))];

@@ -1,4 +1,4 @@
-/** Makes one route of all claims for the same requests, and says where Traefik would choose another router. */
+/** Merges claims for the same requests into one route, and reports where Traefik would choose a different router. */
 import { anyHost, coversPath, isGuarded, pathKey, type RouteSpec, routeName } from '../../model/route.ts';
 import type { Claim } from './claims.ts';
 import { coversHost } from './rule.ts';
@@ -9,7 +9,7 @@ const onlyRedirects = ({ scheme, toHttps, route }: Claim): boolean =>
 
 export function settle(all: readonly Claim[]): RouteSpec[] {
   const secured = new Set(all.filter(({ scheme }) => scheme === 'https').map(({ route }) => route.host));
-  // Beside a router with TLS, one without it is for plain HTTP.
+  // If a host also has a TLS router, assume its other routers are for plain HTTP.
   const claims = all.map(
     (one): Claim =>
       one.scheme === 'unknown' && secured.has(one.route.host) ? { ...one, scheme: 'http' } : one,
@@ -27,7 +27,7 @@ export function settle(all: readonly Claim[]): RouteSpec[] {
   return settled.map(({ route }) => route);
 }
 
-/** Without what comes from the entry point, because one route serves them all. */
+/** Excludes entry point settings, because one route serves all entry points. */
 const textOf = ({ route }: Claim): string =>
   JSON.stringify({ ...route, trustedProxies: undefined, timeoutMs: undefined });
 const sameAs = (a: Claim, b: Claim): boolean => textOf(a) === textOf(b);
@@ -90,7 +90,8 @@ function compareOrder(a: Claim, b: Claim): void {
   const [winner, loser] = isANarrower ? [a, b] : [b, a];
   const schemes = [winner.route.https, loser.route.https];
   const text = `In Traefik, the router at ${lineOf(loser)} handles requests that Skep would send to ${routeName(winner.route)}`;
-  // A route without HTTPS answers there too once its host has a certificate, and each route answers plain HTTP.
+  // Routes are not isolated by scheme: each serves plain HTTP, and one with HTTPS off still serves it once its host has
+  // a certificate.
   const isApart = schemes.includes('off') && schemes.includes('redirect');
   if (
     !(

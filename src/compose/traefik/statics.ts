@@ -1,4 +1,4 @@
-/** Says what becomes of each of Traefik's own settings, from its flags, variables or files. */
+/** Reports how Skep handles each Traefik setting from flags, environment variables or files. */
 import { ipRangeSchema } from '../../model/ip.ts';
 import { timeLimitMs } from './own-service.ts';
 import { isFalse, isTrue, type Setting, type Settings } from './settings.ts';
@@ -13,7 +13,7 @@ const entry = (rest: string): RegExp => new RegExp(String.raw`^entrypoints\.[^.]
 const resolver = (rest: string): RegExp =>
   new RegExp(String.raw`^(certificatesresolvers\.[^.]+\.)?acme\.(${rest})`);
 
-/** Other parts of the translation read these, or speak about them. */
+/** Settings handled or reported elsewhere in the translation. */
 const read = [
   entry(
     String.raw`name$|address$|asdefault$|http\.(middlewares|redirections|tls(\.options|\.certresolver)?$)`,
@@ -23,7 +23,7 @@ const read = [
   /^((http|tcp)\.middlewares|(http|tcp|udp)\.routers|tls\.(options|certificates)|frontends)\b/,
 ];
 
-/** They tell Traefik how to do what the edge hosts do without being told. */
+/** Settings for things that the edge hosts do automatically. */
 const unneeded = [
   /^(providers\.)?(docker|swarm)(\.(endpoint|watch|network|swarmmode\w*|refreshseconds|tls\..*))?$/,
   /^(log(level|\.|$)|debug$|acme$|ping\b|global\.|checknewversion$|sendanonymoususage$|core\.defaultrulesyntax$)/,
@@ -33,7 +33,7 @@ const unneeded = [
 export const askAdmin = (provider = 'PROVIDER'): string =>
   `The DNS provider cannot be set in a file. Ask an admin to run: skep https dns ${provider} < FILE`;
 
-/** The first that fits counts, and speaks once for all its keys. */
+/** The first match wins, and is reported once for all its keys. */
 const leftOut: readonly (readonly [RegExp, string])[] = [
   [/^(api|web)\b/, 'The Traefik dashboard and API are not available. List routes with: skep routes'],
   [/^accesslogs?\b/, "Skep's proxy does not write access logs. For request counts, run: skep routes"],
@@ -95,7 +95,7 @@ export function staticRemarks(settings: Settings): Remark[] {
   return [...remarks.values()];
 }
 
-/** The start of its key. Further down stand names that users chose. */
+/** Returns the key's leading segments. Deeper ones contain user-chosen names. */
 const topicOf = ({ key, written }: Setting): string =>
   written
     .split('.')

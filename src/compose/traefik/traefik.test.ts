@@ -110,7 +110,7 @@ describe('middlewares', () => {
     'headers.accessControlAllowOriginList=*',
     'redirectregex.regex=^.*/(a|b)$',
     'ipallowlist.sourcerange=::1',
-  ])('%s is named', (setting) => {
+  ])('warns about %s', (setting) => {
     expect(through(setting)).toMatchObject({
       names: ['a.test'],
       said: expect.stringMatching(/^8 warning [^\n]*$/),
@@ -126,7 +126,7 @@ describe('middlewares', () => {
     );
   });
 
-  test('a protecting router that makes no route stops the plan, because a wider route would get its requests', () => {
+  test('an unconvertible protected router stops the plan, since a broader route would get its requests', () => {
     const { said } = web(
       rule,
       'r.b.rule=Host(`a.test`) && Method(`POST`)',
@@ -140,12 +140,12 @@ describe('middlewares', () => {
     expect(web(rule, 'r.a.middleware=x').said).toMatch(/^7 refused/));
 });
 
-describe('what other files define', () => {
+describe('definitions from other files', () => {
   const named = service('web', [rule, 'r.a.middlewares=safe@file']);
   const yaml = `http:\n  middlewares:\n    safe:\n      chain:\n        middlewares: [auth, safe]\n    auth:\n      basicAuth:\n        users:\n          - "ann:${hash}"\n`;
   const toml = `[http.middlewares.safe.basicAuth]\nusers = ["ann:${hash}"]\n`;
 
-  test('is found in YAML, in TOML and in other applications', () => {
+  test('are found in YAML, TOML and other applications', () => {
     const found = { routes: [{ users }], said: '' };
     expect(routing(named).said).toMatch(/^7 refused Middleware safe@file is not defined/);
     expect(routing(named, { 'dynamic.toml': toml })).toMatchObject(found);
@@ -195,7 +195,7 @@ describe('what other files define', () => {
     );
   });
 
-  test('options of TLS that ask for a certificate stop the plan', () => {
+  test('TLS options that request client certificates stop the plan', () => {
     const files = { 'a.toml': '[tls.options.default.clientAuth]\ncaFiles = ["ca.pem"]' };
     expect(routing(service('web', [rule, 'r.a.tls=true']), files).said).toMatch(
       /refused .*request client certificates/,
@@ -221,7 +221,7 @@ describe('routers for the same requests', () => {
     ]);
   });
 
-  test('share them if they name one service of Traefik', () => {
+  test('share the traffic if they use the same Traefik service', () => {
     const labels = [rule, 's.both.loadbalancer.server.port=80'];
     const { reading, said } = two(labels, labels);
     expect([translate(reading, new Map()).spec?.routes, said]).toMatchObject([
@@ -230,7 +230,7 @@ describe('routers for the same requests', () => {
     ]);
   });
 
-  test('never lose a password to the order of routes', () => {
+  test('never bypass basic auth because of route ordering', () => {
     const guarded = [rule, 'r.a.middlewares=x', `m.x.basicauth.users=ann:${hash}`];
     const open = 'r.b.rule=Host(`a.test`) && PathPrefix(`/x`)';
     expect(two(guarded, [open]).said).toBe('');
@@ -252,7 +252,7 @@ describe('routers for the same requests', () => {
   );
 });
 
-test('version 1: segments, paths that are removed, lists and headers', () => {
+test('converts v1 segments, stripped paths, allowlists and headers', () => {
   const { routes, said } = web(
     'frontend.rule=Host:a.test',
     'port=81',
@@ -279,7 +279,7 @@ test('version 1: segments, paths that are removed, lists and headers', () => {
   );
 });
 
-test('the port is the lowest one, and no host name or port is made up', () => {
+test('defaults to the lowest port and never invents a hostname or port', () => {
   expect(web(rule).routes).toMatchObject([{ targets: [{ port: 80 }] }]);
   expect(web(rule, 'enable=false').names).toEqual([]);
   expect(web('enable=true')).toMatchObject({ names: [], said: expect.stringMatching(/No router points/) });
@@ -293,7 +293,7 @@ test('the port is the lowest one, and no host name or port is made up', () => {
   });
 });
 
-describe("the file's own Traefik", () => {
+describe('a Traefik service in the file', () => {
   const flags = '[--providers.docker.exposedByDefault=false, --entrypoints.db.address, ":5000"]';
   const own = service(
     'traefik',
@@ -321,7 +321,7 @@ describe("the file's own Traefik", () => {
     });
   });
 
-  test('must be given its files', () => {
+  test('requires its configuration files to be passed with -f', () => {
     expect(
       routing(service('traefik', ['enable=true'], 'volumes: [./a.yml:/etc/traefik/traefik.yml]')).said,
     ).toMatch(/refused .*with -f/);

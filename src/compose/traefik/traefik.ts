@@ -1,4 +1,4 @@
-/** Turns Traefik's labels into routes, and leaves the file's own Traefik out. */
+/** Converts Traefik labels to routes, and omits any Traefik service in the file. */
 
 import { applicationLimits, lrpNameOf } from '../../model/application-names.ts';
 import { imagePort, type RouteSpec, routeName } from '../../model/route.ts';
@@ -17,18 +17,18 @@ import { settle } from './settle.ts';
 import { staticRemarks } from './statics.ts';
 
 export interface Routing {
-  /** For the translation: with the routes, and without Traefik and what only Traefik uses. */
+  /** The project to translate, with routes added and with Traefik and its exclusive resources removed. */
   readonly reading: Reading;
   readonly routes: readonly RouteSpec[];
-  /** What the stacks of other applications may name. */
+  /** Definitions that other applications may reference. */
   readonly middlewares: Stored;
   readonly findings: readonly Finding[];
 }
 
 export interface Elsewhere {
-  /** Traefik's own files. */
+  /** Settings from Traefik's configuration files. */
   readonly files: Settings;
-  /** What the other applications store, by their names. */
+  /** Other applications' stored definitions, by application name. */
   readonly applications: ReadonlyMap<string, Stored>;
 }
 
@@ -112,7 +112,7 @@ function hasFiles({ volumes = [], configs = [] }: Service, settings: Settings): 
   );
 }
 
-/** Writes the result as `x-skep`, which the translation knows. What is wrong there stays, so that it is refused. */
+/** Adds the result under `x-skep` for the translation. Invalid existing values are kept, so they are still rejected. */
 function withRoutes(project: Project, routes: readonly RouteSpec[], middlewares: Stored): Project {
   const services = Object.assign(Object.create(null), project.services) as Record<string, Service>;
   for (const [name, service] of Object.entries(project.services)) {

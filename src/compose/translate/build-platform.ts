@@ -1,4 +1,4 @@
-/** For which CPU an image is built. */
+/** Chooses the CPU architecture to build an image for. */
 import { type ConstrainedCell, meets, parseConstraint } from '../../model/constraint.ts';
 import type { PlacementRules } from '../../model/placement.ts';
 
@@ -8,15 +8,16 @@ export interface BuildCell extends ConstrainedCell {
 }
 
 export interface Architecture {
-  /** As cells name it: `x64`, `arm64`. Absent: there is no cell to ask. */
+  /** As reported by cells: `x64` or `arm64`. Undefined if there are no cells. */
   readonly arch: string | undefined;
-  /** Some cells that may run the service have another one, so the service must keep away from them. */
+  /** Eligible cells have different architectures, so the service must be restricted to this one. */
   readonly isPinned: boolean;
 }
 
 /**
- * The CPU of most cells that may run the service.
- * @param pinned what the running service is bound to. It stays, so that a cell that comes or goes replaces nothing
+ * Returns the most common architecture among the cells eligible to run the service.
+ * @param pinned the running service's architecture. It is kept, so that adding or removing a cell does not replace
+ * instances
  */
 export function architectureFor(
   { arch, tags, constraints = [] }: PlacementRules,
@@ -37,5 +38,5 @@ export function architectureFor(
   return { arch: most?.[0], isPinned: groups.size > 1 };
 }
 
-/** As Docker names it. */
+/** Converts an architecture to Docker's platform name. */
 export const dockerPlatform = (arch: string): string => `linux/${arch === 'x64' ? 'amd64' : arch}`;

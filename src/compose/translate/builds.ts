@@ -1,4 +1,4 @@
-/** What `docker build` must be told for a service. */
+/** Derives the `docker build` options for a service. */
 import { splitImage } from '../../model/image-name.ts';
 import { holdsPassword } from '../../model/passwords.ts';
 import { isRemote } from '../read/paths.ts';
@@ -9,37 +9,37 @@ type Values = Readonly<Record<string, string>>;
 
 export interface Build {
   readonly service: string;
-  /** The name of the image on this machine. In the cluster it gets a tag that depends on its sources. */
+  /** The local image name. In the cluster, the image gets a tag derived from its sources. */
   readonly image: string;
-  /** All its names on this machine. */
+  /** All local names of the image. */
   readonly tags: readonly string[];
-  /** For `docker build` in the project's directory, without the platform. */
+  /** Arguments for `docker build`, run from the project directory. Excludes the platform. */
   readonly args: readonly string[];
-  /** Runs in the context in place of `docker build`. It has `{image}` and `{platform}` still in it. */
+  /** Runs in the build context instead of `docker build`. `{image}` and `{platform}` are not yet substituted. */
   readonly command?: readonly string[] | undefined;
-  /** A Dockerfile that stands in the Compose file. */
+  /** An inline Dockerfile from the Compose file. */
   readonly input?: string | undefined;
-  /** Secrets of the build. They go through the environment, where other users cannot read them. */
+  /** Build secrets, passed through the environment so that other users cannot read them. */
   readonly env: Values;
-  /** Those that the file allows. Empty: all. */
+  /** The platforms that the file allows. Empty means all. */
   readonly platforms: readonly string[];
-  /** The file asks for a build even if the sources are the same. */
+  /** The file requires a build even if the sources are unchanged. */
   readonly isAlwaysBuilt: boolean;
-  /** Without buildx, BuildKit ignores or refuses one of its options. */
+  /** The build uses an option that BuildKit ignores or rejects without buildx. */
   readonly needsOldBuilder: boolean;
-  /** What decides the content of the image. */
+  /** The inputs that determine the image's contents. */
   readonly sources: {
     readonly context: string;
-    /** Absent: `input` has it, or `command` needs none. */
+    /** Undefined if the Dockerfile is in `input`, or if `command` is used. */
     readonly dockerfile: string | undefined;
     readonly contexts: Values;
     readonly args: Values;
-    /** The other options that count, without any path of this machine. */
+    /** Other options that affect the image, excluding local paths. */
     readonly settings: unknown;
   };
 }
 
-/** Undefined: the cells pull the image. */
+/** Returns undefined if the image is pulled rather than built. */
 export function buildOf(job: Job, member: Member): Build | undefined {
   const { name, service, location } = member;
   const { command } = member.extension.build ?? {};
@@ -69,7 +69,7 @@ export function buildOf(job: Job, member: Member): Build | undefined {
   };
 }
 
-/** The part of `build` that counts with a command of the file. */
+/** Returns the `build` options that still apply with a custom build command. */
 function forCommand({ location }: Member, { context, tags, platforms, ...rest }: Section): Section {
   if (isRemote(context))
     location
@@ -169,7 +169,7 @@ const flagsOf = (
     [values].flat().flatMap((value) => (value ? `--${flag}=${value}` : [])),
   );
 
-/** `service:NAME` is a word of Compose, which Docker does not know. */
+/** Resolves `service:NAME` contexts, which are Compose syntax that Docker does not understand. */
 function contextsOf(job: Job, { location }: Member, build: Section): Values {
   const named = Object.entries(build.additional_contexts ?? {}).map(([key, place]) => {
     const [, name] = /^service:(.*)/.exec(place) ?? [];
@@ -199,7 +199,7 @@ function secretsOf({ project }: Job, { location }: Member, build: Section) {
     env[`SKEP_BUILD_SECRET_${at}`] = content;
     return `${id},env=SKEP_BUILD_SECRET_${at}`;
   });
-  // For a name without a value, Docker looks into its environment.
+  // Docker reads a build argument that has no value from its environment.
   const buildArgs = Object.entries(build.args ?? {}).map(([key, value]) => {
     if (!holdsPassword(key, value)) return `${key}=${value}`;
     env[key] = value;

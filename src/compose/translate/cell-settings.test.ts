@@ -7,7 +7,7 @@ import { cellSettingLines } from './cell-settings.ts';
 const linesOf = (text: string, cells?: Parameters<typeof cellSettingLines>[2]): string[] =>
   cellSettingLines(readingOf(readTexts(text)).project, specOf(translated(text)), cells);
 
-test('it gathers what all services need, each thing once', () => {
+test('collects the settings that all services need, without duplicates', () => {
   const lines = linesOf(`
 services:
   plain: {image: a, cap_add: [MKNOD, NET_RAW], volumes: ["/etc/localtime:/etc/localtime:ro"]}
@@ -38,7 +38,7 @@ volumes:
   ]);
 });
 
-test('a directory that holds the socket of the engine needs both settings', () => {
+test('a directory containing the Docker socket needs both settings', () => {
   expect(linesOf('services: {a: {image: a, privileged: true, volumes: ["/:/host:ro"]}}').slice(2)).toEqual([
     '  allowPrivileged: true',
     '  allowDockerSocket: true',
@@ -46,7 +46,7 @@ test('a directory that holds the socket of the engine needs both settings', () =
   ]);
 });
 
-test('one cell must allow all that a service needs', () => {
+test("a single cell must meet all of a service's requirements", () => {
   const text = 'services: {a: {image: a, cap_add: [NET_ADMIN], volumes: ["/srv:/srv"]}}';
   const rights = { allowed: { allowPrivileged: false, allowCapabilities: ['NET_ADMIN'] } };
   const folders = { hostMounts: { ...noHostMounts, writable: ['/srv'] } };

@@ -1,4 +1,4 @@
-/** What the services of a file need of a cell's settings, as the lines for agent.yaml. */
+/** Generates the agent.yaml settings that a cell needs to run a file's services. */
 import { Document, visit } from 'yaml';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { serviceNamesOf } from '../../model/application-names.ts';
@@ -33,7 +33,7 @@ interface Needs {
   readonly devices: readonly Device[];
 }
 
-/** A cell on which nobody has changed a setting. */
+/** A cell with default settings. */
 const usualCell = {
   allowed: { allowPrivileged: false, allowDockerRights: true },
   bindsAddresses: true,
@@ -41,8 +41,8 @@ const usualCell = {
 } as const satisfies Offer;
 
 /**
- * Empty: each service has a cell that allows all that it needs.
- * @param cells absent: nobody has asked a cluster
+ * Returns no lines if every service already has a cell that meets its requirements.
+ * @param cells omitted if no cluster was queried
  */
 export function cellSettingLines(
   project: Project,

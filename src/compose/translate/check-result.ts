@@ -1,4 +1,4 @@
-/** Checks the result of the translation as the server will, and leads each complaint back to its line. */
+/** Validates the translated spec as the server will, and maps each error back to its line in the file. */
 
 import type { z } from 'zod';
 import { phrase } from '../../api/validation.ts';
@@ -67,7 +67,7 @@ function checked(job: Job, volumes: Volumes, input: Input): ApplicationSpec | un
     const volume = section === 'volumes' && typeof at === 'number' ? volumes.list()[at] : undefined;
     if (made && member) refuseService(job, member, made, issue);
     else if (volume !== undefined) refuseVolume(volume.location, issue);
-    // A wrong name of a secret is also wrong in the service that uses it.
+    // An invalid secret name is already reported for the service that uses it.
     else if (section !== 'secrets' || at === undefined) refuseSection(job, issue);
   }
   if (data === undefined) return undefined;
@@ -99,7 +99,7 @@ function checked(job: Job, volumes: Volumes, input: Input): ApplicationSpec | un
 
 type Made = Readonly<Record<string, unknown>>;
 
-/** A complaint about a sidecar that is a service belongs to the lines of that service. */
+/** If a sidecar was translated from a Compose service, its errors are reported at that service. */
 function refuseService(
   job: Job,
   member: Member,
@@ -121,7 +121,7 @@ function refuseVolume(location: Location, { path: [, , field, inner], message }:
   else location.refuse(`${field === 'fill' ? 'The source' : 'The volume name'} ${message}.`);
 }
 
-/** The key of the file, and what is counted. */
+/** The Compose key for each section of the spec, and its description in error messages. */
 const sections: Readonly<Record<string, readonly [key: string, what: string]>> = {
   name: ['name', 'The application name'],
   volumes: ['volumes', 'The list of volumes, including those created from directories,'],

@@ -1,4 +1,4 @@
-/** What runs in the container of a service, and with which options and limits. */
+/** Translates a service's container command, options and resource limits. */
 
 import { spellsPassword } from '../../model/passwords.ts';
 import { type TextPart, withReferences } from '../../model/references.ts';
@@ -10,7 +10,7 @@ import { cut, distinct, type Location, some } from './location.ts';
 import type { Passwords } from './passwords.ts';
 import { stepTexts } from './steps.ts';
 
-/** The texts that may hold secrets, and the secrets that they name. */
+/** Returns the fields that may contain secrets, along with the secrets they reference. */
 export function textFields({ project, extension }: Job, passwords: Passwords, member: Member): Fields {
   const { service, location } = member;
   const steps = stepTexts(member, passwords);
@@ -66,7 +66,10 @@ export function textFields({ project, extension }: Job, passwords: Passwords, me
   };
 }
 
-/** It stays in the definition, because a new secret would restart the service of an unchanged file. */
+/**
+ * The password stays in the definition, because a new secret would restart the service even though the file is
+ * unchanged.
+ */
 function notePassword(location: Location, text: string): void {
   if (spellsPassword(text))
     location.note(
@@ -78,7 +81,7 @@ function notePassword(location: Location, text: string): void {
 const wholeMs = (ms = 0): number | undefined => Math.ceil(ms) || undefined;
 const mebibytes = (bytes = 0): number => Math.max(0, Math.ceil(bytes / 2 ** 20));
 
-/** A service without limits has none, although an LRP has some by default. */
+/** A service that sets no limits is unlimited, which overrides the LRP defaults. */
 export function limitFields({ service, location }: Member): Fields {
   const { limits, reservations } = service.deploy?.resources ?? {};
   const { cpu_quota: quota = 0, cpu_period: period, cpu_shares: shares = 0 } = service;
@@ -218,7 +221,7 @@ export function optionFields(member: Member): Fields {
     securityOpt: some(securityOptionsOf(service).filter((option) => option !== noNewPrivileges)),
     pidMode: service.pid === 'host' ? 'host' : undefined,
     logging: service.logging === undefined || driver === 'none' ? undefined : { driver, options },
-    // They become routes. A Traefik that still runs beside Skep must not find them.
+    // Traefik labels become routes. Drop them so that a Traefik still running alongside Skep does not pick them up.
     labels: Object.fromEntries(labels.filter(([name]) => !/^traefik\./i.test(name))),
   };
 }

@@ -1,4 +1,4 @@
-/** The secrets and files of an application, each under a name of its own. */
+/** Collects an application's secrets and files under unique names. */
 import type { ApplicationSecret } from '../../model/application.ts';
 import type { SecretKind } from '../../model/secret.ts';
 
@@ -11,8 +11,9 @@ export class Contents {
   }
 
   /**
-   * Returns the name in the cluster: the application's, then `wish`. A number follows if other content has that name.
-   * @param base64 undefined: the stored content stays
+   * Returns the cluster-wide name: `request` with the application prefix, plus a numeric suffix if different content
+   * has that name.
+   * @param base64 undefined keeps the stored content
    */
   add(kind: SecretKind, request: string, base64: string | undefined): string {
     for (let count = 1; ; count++) {
@@ -24,7 +25,7 @@ export class Contents {
     }
   }
 
-  /** Something that the cluster has already. Only a name that begins with the application's can be its own. */
+  /** References content already in the cluster. The application can only own names that have its prefix. */
   keep(kind: SecretKind, name: string, isOwn: boolean): string {
     const external = !isOwn || !name.startsWith(this.#prefix);
     if (!this.#all.has(`${kind} ${name}`))
@@ -39,7 +40,7 @@ export class Contents {
 
 const digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 
-/** Of the text in UTF-8. Node's Buffer is not available to pure code. */
+/** Encodes the text as UTF-8, then base64. Node's Buffer is not available to pure code. */
 export function base64Of(text: string): string {
   const bytes = encodeURIComponent(text.toWellFormed()).replace(/%(..)/g, (_all, hex: string) =>
     String.fromCharCode(Number.parseInt(hex, 16)),

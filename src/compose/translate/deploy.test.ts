@@ -20,12 +20,12 @@ test.each([
   expect([lrp.completes, lrp.noRestart, result.findings]).toEqual([completes, noRestart, []]);
 });
 
-test('a service that is awaited cannot restart always', () => {
+test('warns about restart: always on a service that must complete', () => {
   const { findings } = translated(`services:\n  a: {image: a, restart: always}\n  ${awaited}`);
   expect(findings).toMatchObject([{ severity: 'warning', key: 'services.a.restart' }]);
 });
 
-test("an export writes the exceptions to Docker's defaults with the keys of Compose", () => {
+test("exports overrides of Docker's defaults as standard Compose keys", () => {
   const keys = `restart: "no", stdin_open: true, mem_limit: 1g, memswap_limit: 3g, environment: [GONE],
     security_opt: [no-new-privileges]`;
   const spec = specOf(translated(`services: {a: {image: a, ${keys}}}`));

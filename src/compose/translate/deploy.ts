@@ -32,7 +32,7 @@ export function deployFields(job: Job, member: Member, isSticky: boolean): Field
   };
 }
 
-/** What happens when an instance ends. */
+/** Determines what happens when an instance exits. */
 function endOf({ members }: Job, member: Member): Pick<Fields, 'completes' | 'restart' | 'noRestart'> {
   const { name, service, location } = member;
   const { restart, deploy: { mode = '', restart_policy: policy = {} } = {} } = service;
@@ -66,7 +66,10 @@ function endOf({ members }: Job, member: Member): Pick<Fields, 'completes' | 're
 export const hasNoPolicy = ({ restart, deploy }: Service): boolean =>
   !restart && deploy?.restart_policy === undefined;
 
-/** Swarm restarts after any end. Files for Compose have `deploy` too, but mostly for `resources` alone. */
+/**
+ * Detects Swarm services, which restart after any exit. Compose files also use `deploy`, but mostly just for
+ * `resources`.
+ */
 export const isOfSwarm = ({ deploy = {} }: Service): boolean =>
   Object.keys(deploy).some((key) => key !== 'resources' && !key.startsWith('x-'));
 
@@ -169,7 +172,7 @@ const conditions = {
   service_completed_successfully: 'completed',
 } as const;
 
-/** Without the containers of its own instance. */
+/** Excludes dependencies on containers in the same instance. */
 export function dependenciesOf({ project, members }: Job, member: Member): ApplicationService['dependsOn'] {
   const { service, location, guid } = member;
   return Object.entries(service.depends_on ?? {}).flatMap(([name, { condition, required, restart }]) => {

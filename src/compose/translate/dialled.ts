@@ -1,4 +1,7 @@
-/** Finds the ports that services dial without anybody declaring them. Compose opens all ports, and Skep only named ones. */
+/**
+ * Detects undeclared ports that services connect to. Compose opens all ports between services, but Skep opens only
+ * listed ones.
+ */
 import type { Service } from '../read/project.ts';
 import { distinct } from './location.ts';
 
@@ -36,14 +39,14 @@ const forms = [
 ].map((form) => new RegExp(form, 'gi'));
 
 interface Dial {
-  /** In small letters. */
+  /** Lowercase. */
   readonly host: string;
   readonly port: number;
-  /** Absent: TCP. */
+  /** Defaults to TCP. */
   readonly protocol?: 'udp';
 }
 
-/** Everything in which a service may name another one. */
+/** Returns the strings in which a service may refer to another service. */
 export function textsOf({ environment = {}, command = [], entrypoint = [], healthcheck }: Service): string[] {
   const lines = [[...entrypoint, ...command], healthcheck?.test ?? []].map((words) => words.join(' '));
   return [...Object.values(environment).map((value) => value ?? ''), ...lines];
@@ -56,7 +59,10 @@ const valid = (dials: readonly Dial[]): Dial[] =>
       .map((one) => ({ ...one, host: one.host.toLowerCase() })),
   );
 
-/** With `resolver`, nginx needs a variable: `set $up api; proxy_pass http://$up:9000`. The last `set` before it counts. */
+/**
+ * With `resolver`, nginx needs a variable: `set $up api; proxy_pass http://$up:9000`. Substitutes the most recent
+ * `set`.
+ */
 function withNginxVariables(text: string): string {
   const values = new Map<string, string>();
   return text.replace(
@@ -69,7 +75,7 @@ function withNginxVariables(text: string): string {
   );
 }
 
-/** What a text dials, and its words with a dot, such as `tasks.db`. */
+/** Finds the host and port pairs in a text, and dotted words such as `tasks.db`. */
 export function scan(text: string): { readonly dials: Dial[]; readonly dotted: ReadonlySet<string> } {
   const filled = withNginxVariables(text);
   const dials = forms.flatMap((form) =>
@@ -83,7 +89,7 @@ export function scan(text: string): { readonly dials: Dial[]; readonly dotted: R
   return { dials: valid(dials), dotted: new Set(words.filter((word) => word.includes('.'))) };
 }
 
-/** `DB_HOST=db` beside `DB_PORT=5432`. */
+/** Finds variable pairs such as `DB_HOST=db` and `DB_PORT=5432`. */
 export function dialsInPairs({ environment = {} }: Service): Dial[] {
   const byName = new Map(
     Object.entries(environment).map(([name, value]) => [name.toUpperCase(), value ?? '']),

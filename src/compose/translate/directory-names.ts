@@ -1,23 +1,24 @@
 /**
- * The name of the volume that a directory becomes. `./db/data` and `./db-data` give the same usual name, so such twins get
- * a mark of their path. A directory must keep its volume when a twin comes or goes, and only the cluster knows which that is.
+ * Names the volume that a directory becomes. `./db/data` and `./db-data` have the same default name, so such twins get
+ * a path hash as a suffix. A directory must keep its volume when a twin is added or removed, so the name depends on the
+ * cluster's state.
  */
 import type { ApplicationSpec } from '../../model/application.ts';
 import { slugOf } from '../../model/application-names.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 
-/** What the cluster has of the application. */
+/** The application's current state in the cluster. */
 export interface Earlier {
   /** The names of its volumes. */
   readonly volumes: readonly string[];
   readonly spec?: ApplicationSpec | undefined;
-  /** Whether the cluster has a mesh. `unasked`: the files are only checked. */
+  /** Whether the cluster has a mesh, or `unasked` if the files are only being validated. */
   readonly mesh?: boolean | 'unasked';
 }
 
 export interface Directory {
   readonly root: string;
-  /** Where services mount it, or something in it. */
+  /** Where services mount the directory or a path inside it. */
   readonly uses: readonly { readonly service: string; readonly path: string }[];
 }
 
@@ -32,7 +33,7 @@ export function markedName(root: string): string {
   return `${stemOf(root).slice(0, 47)}-${(hash >>> 0).toString(16).padStart(8, '0')}.folder`;
 }
 
-/** Undefined: a volume has the usual name, and nothing shows which of the twins it belongs to. */
+/** Returns undefined if a volume has the default name and it is unclear which twin owns it. */
 export function directoryName(
   root: string,
   all: readonly Directory[],

@@ -1,10 +1,10 @@
-/** Which files and directories of this machine a project names. The shell loads them before the translation. */
+/** Lists the local files and directories that a project refers to. The caller loads them before translation. */
 import { cleanPath, isBindOption } from '../read/paths.ts';
 import type { Mount, Project, Volume } from '../read/project.ts';
 import type { Reading } from '../read/reading.ts';
 import type { Location } from './location.ts';
 
-/** An absent owner or group is root. */
+/** The owner and group default to root. */
 export interface Access {
   readonly uid?: number | undefined;
   readonly gid?: number | undefined;
@@ -16,26 +16,26 @@ export type DiskItem =
   | { readonly kind: 'unreadable'; readonly why: string }
   | {
       readonly kind: 'file';
-      /** Absent: it is too large to travel. */
+      /** Absent if the file is too large to upload. */
       readonly base64?: string;
       readonly text: string;
       readonly access: Access;
     }
   | {
       readonly kind: 'folder';
-      /** It changes when something in the directory does. Absent: it is as a new volume, empty and of root. */
+      /** Changes with the directory's contents. Absent if it is empty and owned by root, like a new volume. */
       readonly digest?: string;
-      /** The archive in which it travels, or why there is none. */
+      /** The archive to upload, or the reason there is none. */
       readonly packed: { readonly base64: string } | { readonly why: string };
-      /** The owner and the group, where all that is in it has the same. */
+      /** The owner and group, if all entries have the same ones. */
       readonly owner?: Omit<Access, 'mode'>;
-      /** The names of all that is in it, without the directories above. */
+      /** The base names of all entries. */
       readonly names?: readonly string[];
-      /** The names and the texts of its small files. */
+      /** The names and contents of its small files. */
       readonly text: string;
     };
 
-/** By the paths of `pathsOf`. */
+/** Keyed by the paths from `pathsOf`. */
 export type Disk = ReadonlyMap<string, DiskItem>;
 
 /** The path of a volume that is only a bind mount. */
@@ -45,7 +45,7 @@ export const deviceOf = ({
 }: Partial<Volume>): string | undefined =>
   driver === 'local' && isBindOption(options['o']) ? (options['device'] ?? '') : undefined;
 
-/** The source of a bind mount, relative to the project. Undefined: it is a path of the cells, or no bind mount. */
+/** Returns a bind mount's source relative to the project, or undefined for host paths and other mount types. */
 export function localPathOf(
   { volumes = {} }: Project,
   mount: Mount,

@@ -3,7 +3,7 @@
 export interface Outside {
   /** The images in `FROM`, `COPY --from` and `RUN --mount=from=`, without its own stages. */
   readonly images: readonly string[];
-  /** `ADD` fetches an address without a checksum, so the same file can give another image. */
+  /** `ADD` downloads a URL without a checksum, so the same Dockerfile can produce a different image. */
   readonly fetches: boolean;
 }
 
@@ -47,7 +47,7 @@ function declare(word: string, args: Values, values: Map<string, string>): void 
   values.set(name, value?.slice(0, valueMaxChars) ?? '');
 }
 
-/** Longer than any name of an image. Arguments that repeat each other would grow without end. */
+/** Longer than any image name. Without a cap, arguments that reference each other could grow without bound. */
 const valueMaxChars = 1_024;
 
 const expanded = (line: string, values: ReadonlyMap<string, string>): string =>

@@ -1,4 +1,4 @@
-/** `x-skep`: what Compose cannot say. Its fields have the names and units of the API. */
+/** Schemas for `x-skep`, which holds settings that Compose cannot express. Fields use the API's names and units. */
 
 import { z } from 'zod';
 import { phrase } from '../../api/validation.ts';
@@ -20,8 +20,8 @@ import { failoverExtensionSchema } from './failover.ts';
 import { isObject, type Location } from './location.ts';
 
 /**
- * A schema that also takes a short form, which `expand` turns into the whole one.
- * @param shortForm its JSON Schema, for editors
+ * Wraps a schema to also accept a short form, which `expand` converts to the long form.
+ * @param shortForm the short form's JSON Schema, for editors
  */
 const withShortForm = <T extends z.ZodType>(
   shortForm: object,
@@ -32,9 +32,9 @@ const withShortForm = <T extends z.ZodType>(
 const variables = z.array(z.string().min(1)).default([]);
 
 export const projectExtensionSchema = z.strictObject({
-  /** Variables that are no secrets, whatever their names and origins. */
+  /** Variables that are not treated as secrets, regardless of their name or source. */
   plain: variables,
-  /** Variables whose values the cluster has. If one is not set, its secret stays as it is. */
+  /** Variables whose values are stored in the cluster. If one is unset, its secret is left unchanged. */
   stored: variables,
   /** Absolute bind mount paths to store in volumes instead, which Skep can back up and move. */
   bindsAsVolumes: z
@@ -65,7 +65,7 @@ const routeSchema = withShortForm(
   { type: 'string' },
   (route) => (typeof route === 'string' ? { name: route } : route),
   z.strictObject({
-    /** As `skep route add` takes it. */
+    /** The route name, in the format that `skep route add` accepts. */
     name: z.string(),
     port: routeTargetSchema.shape.port.optional(),
     weight: routeTargetSchema.shape.weight,
@@ -74,7 +74,7 @@ const routeSchema = withShortForm(
     forwardAuth: forwardAuthSchema
       .partial({ guid: true })
       .extend({
-        /** A service of this file. `guid` names any LRP. */
+        /** A service in this file. Use `guid` for any other service in the cluster. */
         service: z.string().optional(),
       })
       .refine(
@@ -91,7 +91,7 @@ const lrpFields = Object.keys(desiredLrpSpecSchema.shape).filter(
 );
 
 const scheduleSchema = serviceScheduleSchema.omit({ name: true }).extend({
-  // YAML makes a number of `[sleep, 5]`.
+  // The command to run. Numbers and booleans, as in `[sleep, 5]`, are converted to strings.
   command: withShortForm(
     { type: 'array', items: { type: ['string', 'number', 'boolean'] }, minItems: 1 },
     (words) =>
@@ -100,7 +100,7 @@ const scheduleSchema = serviceScheduleSchema.omit({ name: true }).extend({
   ).optional(),
 });
 
-/** YAML makes a number of `5` in `args: [5]`. `3.10` would lose its zero, so it needs quotes. */
+/** YAML parses the `5` in `args: [5]` as a number. `3.10` would lose its zero, so it must be quoted. */
 const stepsSchema = z.preprocess(
   (tree): unknown =>
     JSON.parse(JSON.stringify(tree), (key, part: unknown) => {
@@ -113,12 +113,12 @@ const stepsSchema = z.preprocess(
 );
 
 export const serviceExtensionSchema = z.strictObject({
-  /** The names under which clients reach it, such as `shop.example.com`. */
+  /** The names that clients use to reach the service, such as `shop.example.com`. */
   routes: z.array(routeSchema).default([]),
   canary: updateSchema.shape.canary,
-  /** Higher is placed first. */
+  /** Services with a higher priority are placed first. */
   priority: prioritySchema,
-  /** Skep changes the number of instances with the load. */
+  /** Scales the number of instances automatically based on load. */
   autoscale: autoscaleSchema
     .refine(({ min, max }) => min <= max, 'must not have min greater than max')
     .refine(
@@ -127,7 +127,7 @@ export const serviceExtensionSchema = z.strictObject({
       'requires requests or cpuPercent, the target load per instance',
     )
     .optional(),
-  /** Skep asks the registry for a newer image of the same series. `true`: it reports one, and updates nothing. */
+  /** Checks the registry for a newer image in the same series. `true` reports new images without updating. */
   watchImage: withShortForm(
     { type: ['boolean', 'null'] },
     (value, context) => {
@@ -138,21 +138,21 @@ export const serviceExtensionSchema = z.strictObject({
     },
     watchImageSchema.optional(),
   ).optional(),
-  /** Skep keeps so many log lines of each container in a second, and drops the rest. */
+  /** The maximum number of log lines per second for each container. Excess lines are dropped. */
   logLinesPerSecond: logRateSchema,
-  /** The same for the bytes of those lines, such as `64K`. */
+  /** The maximum number of log bytes per second for each container, such as `64K`. */
   logBytesPerSecond: withShortForm(
     { type: 'string', pattern: '^[0-9.]+ ?[kmgKMG]?[iI]?[bB]?$' },
     (value) => (typeof value === 'string' ? (logBytesIn(value) ?? value) : value),
     logRateSchema,
   ).optional(),
-  /** How its instances are replaced. */
+  /** How instances are replaced during an update. */
   update: updateSchema.optional(),
-  /** Steps that run first, to their end. */
+  /** Steps that run to completion first. */
   setup: stepsSchema.optional(),
   /** Steps that run in place of the command. */
   main: stepsSchema.optional(),
-  /** A program of the user's machine makes the image, in place of `docker build`. */
+  /** Builds the image with a command on your machine instead of `docker build`. */
   build: z
     .strictObject({
       command: z
@@ -167,7 +167,7 @@ export const serviceExtensionSchema = z.strictObject({
         ),
     })
     .optional(),
-  /** By the path in the container: the signal that its file gets in place of an update. */
+  /** Maps a file's path in the container to the signal to send when it changes, instead of replacing the instance. */
   reload: z
     .record(
       z.string(),
@@ -178,9 +178,9 @@ export const serviceExtensionSchema = z.strictObject({
       ),
     )
     .default({}),
-  /** Jobs by their names. */
+  /** Scheduled jobs, keyed by name. */
   schedules: z.record(z.string(), scheduleSchema).default({}),
-  /** Fields of the LRP. They win over all other keys, and are checked with the whole LRP. */
+  /** Raw fields of the service definition. They override all other keys and are validated with the full definition. */
   lrp: z
     .strictObject(Object.fromEntries(lrpFields.map((name) => [name, z.unknown().optional()])))
     .default({}),
@@ -191,19 +191,19 @@ const backupSchema = z.strictObject(backupSettingsSchema.shape).partial().requir
 export type BackupExtension = z.infer<typeof backupSchema>;
 
 export const volumeExtensionSchema = z.strictObject({
-  /** `true`: each instance has a volume of its own. `false`: all share one. */
+  /** If `true`, each instance gets its own volume. If `false`, all instances share one. */
   each: z.boolean().optional(),
-  /** Keeps a copy on another cell. `false`: none. */
+  /** Keeps a standby copy on another host. `false` disables it. */
   standby: applicationShape.volumes.unwrap().element.shape.standby,
   /** Overrides the application's `failover` for this volume. */
   failover: failoverExtensionSchema.optional(),
-  /** Backs it up to a target of its own. `off` and `on` say whether the backups of the cluster hold it. */
+  /** Backs up the volume to its own target. `on` and `off` control whether cluster backups include it. */
   backup: backupSchema.meta({ shortForm: { enum: ['off', 'on'] } }).optional(),
 });
 
 const coverSchema = volumeExtensionSchema.extend({ backup: z.enum(['off', 'on']).optional() });
 
-/** Each form of `backup` has its own schema, so that a finding names the wrong field. */
+/** Each form of `backup` has its own schema, so that errors point to the invalid field. */
 export function volumeExtensionOf(volume: { readonly [key: `x-${string}`]: unknown }, location: Location) {
   const extension = volume['x-skep'];
   const isWord = isObject(extension) && typeof extension['backup'] === 'string';
@@ -211,13 +211,15 @@ export function volumeExtensionOf(volume: { readonly [key: `x-${string}`]: unkno
 }
 
 export const contentExtensionSchema = z.strictObject({
-  /** `true`: it belongs to this application, and the cluster has its content. */
+  /** If `true`, it belongs to this application and its content is stored in the cluster. */
   stored: z.boolean().optional(),
-  /** `true`: its content is a packed directory. */
+  /** If `true`, the content is a directory archive. */
   folder: z.boolean().optional(),
 });
 
-/** The `x-skep` of the project, a service, a volume, a secret or a config. If it is wrong, it counts as empty. */
+/**
+ * Parses the `x-skep` of a project, service, volume, secret or config. An invalid one is reported and treated as empty.
+ */
 export function extensionOf<T extends z.ZodType>(
   schema: T,
   owner: { readonly [key: `x-${string}`]: unknown },
@@ -230,7 +232,7 @@ export function extensionOf<T extends z.ZodType>(
 }
 
 export function refuseIssue(location: Location, issue: z.core.$ZodIssue): void {
-  // If only one of several forms has the right type, its mistakes are those to name.
+  // If only one member of a union has the right type, report that member's errors.
   const [meant, other] = (issue.code === 'invalid_union' ? issue.errors : []).filter((all) =>
     all.every(({ path, code }) => path.length > 0 || code === 'unrecognized_keys'),
   );
@@ -266,7 +268,7 @@ function rulesOf(issue: z.core.$ZodIssue): string[] {
   return [...new Set((isOfValue ? broken : [issue]).map(({ message }) => message))];
 }
 
-/** A variable always gives text, also in `port: ${PORT}`. */
+/** Restores numbers and booleans, because interpolation always yields strings, even in `port: ${PORT}`. */
 function typed(value: unknown, location: Location): unknown {
   if (Array.isArray(value)) return value.map((item, at) => typed(item, location.at(at)));
   if (isObject(value))

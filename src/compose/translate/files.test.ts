@@ -21,7 +21,7 @@ secrets: {cert: {external: true}}`,
     { disk },
   );
 
-test('only the files of reload get a signal, and an export keeps it', () => {
+test('only files listed in reload get a signal, which survives an export', () => {
   const spec = specOf(reloading('/etc//site.conf: hup, /run/secrets/cert: SIGUSR1'));
   const { files, secrets } = spec.services[0]?.lrp ?? {};
   expect([...(files ?? []), ...(secrets ?? [])].map(({ path, signal }) => [path, signal])).toEqual([
@@ -40,7 +40,7 @@ test.each([
   ['/conf: HUP', /cannot update a mounted directory/],
   ['/conf/a.conf: HUP', /cannot update a mounted directory/],
   ['/etc/sit.conf: HUP', /Mounted paths: \/run\/secrets\/cert, \/etc\/site.conf/],
-])('reload: {%s} is refused', (reload, why) => {
+])('rejects reload: {%s}', (reload, why) => {
   const { spec, findings } = reloading(reload);
   expect([spec, findings.map(lineOf).join('\n')]).toEqual([undefined, expect.stringMatching(why)]);
 });

@@ -1,4 +1,4 @@
-/** Secrets, configs, and the files and directories that travel with an application. */
+/** Secrets, configs, and the files and directories uploaded with an application. */
 import { someOf } from '../../base/core/text.ts';
 import { holdsPassword } from '../../model/passwords.ts';
 import type { SecretKind, SecretUse } from '../../model/secret.ts';
@@ -16,11 +16,11 @@ import type { Passwords } from './passwords.ts';
 export interface Carried {
   readonly kind: SecretKind;
   readonly use: SecretUse;
-  /** What it holds, as far as that is text. It may name the ports of other services. */
+  /** Its text content, which may mention other services' ports. */
   readonly text: string;
 }
 
-/** Key stores are binary, so only their names tell. */
+/** Keystores are binary, so they can only be recognised by name. */
 const keyName = /(^|[./])(env|keys?|p12|pfx|jks|keystore|keytab)$|secret|passw/i;
 /** A private key, `password = x`, a URL with a password, or a directory with a `.env`. */
 const keyText =
@@ -28,8 +28,8 @@ const keyText =
 const holdsKeys = (path: string, text: string): boolean => keyName.test(path) || keyText.test(text);
 
 /**
- * Stores a file or a directory of this machine. One that looks as if it holds keys becomes a secret.
- * @param wish its name in the application
+ * Stores a local file or directory. If it appears to contain keys, it becomes a secret.
+ * @param preferredName its name in the application
  */
 export function carry(
   { contents }: Job,
@@ -67,7 +67,7 @@ export function carry(
 
 const octalOf = (mode: number): string => `0${(mode & 0o777).toString(8).padStart(3, '0')}`;
 
-/** Compose mounts the file itself. Swarm copies its content, and everybody in the container may read that. */
+/** Compose mounts the file itself, whereas Swarm copies the content and makes it world-readable. */
 function asInSwarm(
   { uid: _uid, gid: _gid, mode, ...content }: SecretUse,
   use: FileUse,
@@ -100,7 +100,7 @@ export function namedFilesOf(job: Job, passwords: Passwords, { service, location
   );
 }
 
-/** Gives the files of `x-skep.reload` their signals. */
+/** Attaches the signals from `x-skep.reload` to their files. */
 export function withSignals(carried: readonly Carried[], { extension, location }: Member): Carried[] {
   const signals = new Map<string, SecretUse['signal']>();
   const files = carried.flatMap(({ use }) => (use.folder ? [] : (use.path ?? [])));
@@ -138,7 +138,7 @@ function ownerOf({ uid, gid, mode }: FileUse, location: Location, content: Secre
         .warn('Files in a mounted directory keep their own permissions. Set them with chmod.');
     return owner;
   }
-  // With an owner, Skep's default would shut out all others.
+  // If an owner is set, Skep's default mode would deny access to other users.
   if (mode === undefined) return { ...owner, mode: content.mode ?? ((uid ?? gid) && '0444') };
   const octal = octalOf(mode);
   if (mode > 0o777)

@@ -1,4 +1,4 @@
-/** What the parts of the translation share. */
+/** Types and helpers shared by the translation steps. */
 import type { DesiredLrpInput } from '../../model/desired-lrp.ts';
 import type { Project, Service } from '../read/project.ts';
 import type { Contents } from './contents.ts';
@@ -18,9 +18,9 @@ export interface Job {
 /** A service of the project. */
 export interface Member {
   readonly name: string;
-  /** Of the LRP that runs it. */
+  /** The guid of the LRP that runs the service. */
   readonly guid: string;
-  /** The service whose network it shares, as a sidecar. */
+  /** For a sidecar, the service whose network it shares. */
   readonly main?: Member | undefined;
   readonly service: Service;
   readonly location: Location;

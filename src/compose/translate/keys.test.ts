@@ -34,19 +34,22 @@ function keysOf(schema: Schema, top: Schema, above: string): string[] {
 
 const isBelow = (key: string, above: string): boolean => `${key}.`.startsWith(`${above}.`);
 
-test.skipIf(because(noSharedCompose))('the table has every key of the specification, and no other', () => {
-  const schema: Schema = JSON.parse(readFileSync(join(sharedCompose, 'compose-spec.schema.json'), 'utf8'));
-  const keys = keysOf(schema, schema, '');
-  const leaves = keys.filter((key) => !keys.some((other) => other !== key && isBelow(other, key)));
-  const rows = [...keyTable.keys()];
-  expect(leaves.length).toBeGreaterThan(250);
-  expect(leaves.filter((key) => !rows.some((row) => isBelow(key, row)))).toEqual([]);
-  // These are newer than this copy of the specification.
-  const newer = ['services.*.pre_start', 'services.*.build.no_cache_filter'];
-  expect(rows.filter((row) => ![...keys, ...newer].includes(row))).toEqual([]);
-});
+test.skipIf(because(noSharedCompose))(
+  'the table covers exactly the keys in the Compose specification',
+  () => {
+    const schema: Schema = JSON.parse(readFileSync(join(sharedCompose, 'compose-spec.schema.json'), 'utf8'));
+    const keys = keysOf(schema, schema, '');
+    const leaves = keys.filter((key) => !keys.some((other) => other !== key && isBelow(other, key)));
+    const rows = [...keyTable.keys()];
+    expect(leaves.length).toBeGreaterThan(250);
+    expect(leaves.filter((key) => !rows.some((row) => isBelow(key, row)))).toEqual([]);
+    // These are newer than this copy of the specification.
+    const newer = ['services.*.pre_start', 'services.*.build.no_cache_filter'];
+    expect(rows.filter((row) => ![...keys, ...newer].includes(row))).toEqual([]);
+  },
+);
 
-/** Every key that the table calls translated, with a value that is not the default. */
+/** Sets every key marked as translated to a non-default value. */
 const everything = `
 services:
   a:
@@ -160,7 +163,7 @@ secrets: {s: {file: s.txt, name: other}, e: {environment: E}, x: {external: true
 configs: {c: {content: text, name: other}, e: {environment: E}, x: {external: true}, f: {file: s.txt}}
 `;
 
-test('each key that counts as translated changes the result, or what Skep says', () => {
+test('every key marked as translated affects the spec or the findings', () => {
   const more = { shell: { E: 'value' }, disk: { 's.txt': fileItem('text') } };
   const outcome = (data: unknown): string | undefined => {
     const { reading } = readTexts(JSON.stringify(data), more);
@@ -186,7 +189,7 @@ test('each key that counts as translated changes the result, or what Skep says',
       const key = [...stem, name].join('.');
       if (!waiting.has(key)) continue;
       const kept = value[name];
-      // Its default is the only value that is not refused.
+      // `permissions` accepts only its default, so change the value instead of removing it.
       Reflect.set(value, name, name === 'permissions' ? 'r' : undefined);
       if (outcome(data) !== whole) waiting.delete(key);
       Reflect.set(value, name, kept);
@@ -198,14 +201,14 @@ test('each key that counts as translated changes the result, or what Skep says',
 
 const rows = [...keyTable].flatMap(([key, row]) => (typeof row === 'object' ? [{ key, ...row }] : []));
 
-test('a key that Skep does not read gets a note only if it does nothing under Compose either', () => {
+test('an ignored key gets a mere note only if it has no effect in Compose either', () => {
   const noted = rows
     .filter(({ severity }) => severity === 'note')
     .map(({ key }) => key.replace('services.*.', ''));
   expect(noted).toEqual(['develop', 'attach', 'volumes.consistency', 'ports.name', 'ports.app_protocol']);
 });
 
-/** Values of translated keys that Skep cannot honour, one a line. */
+/** Values of translated keys that Skep cannot honour, one per line. */
 const unhonoured = `
 command: []
 cpu_shares: 2048
@@ -231,7 +234,7 @@ deploy: {replicas: 60, endpoint_mode: vip, update_config: {parallelism: 0}}`;
 
 const wayOut = /\. (To|For|If|Use|Set|Specify|List|Make|Put|Move|Connect|Lower|Remove) /;
 
-test.each(unhonoured.trim().split('\n'))('%s is a warning with the way out', (line) => {
+test.each(unhonoured.trim().split('\n'))('warns about %s and suggests a fix', (line) => {
   const { findings } = translated(`services:\n  a:\n    ${line}\n    image: a\n  b: {image: b}`);
   expect(findings.filter((one) => one.line === 3).map(lineOf)).toEqual([
     expect.stringMatching(/^3 warning /),
@@ -239,7 +242,7 @@ test.each(unhonoured.trim().split('\n'))('%s is a warning with the way out', (li
   expect(findings[0]?.text).toMatch(wayOut);
 });
 
-test('each warning of the table names the way out', () => {
+test('every warning in the table suggests a fix', () => {
   const without = rows.filter(({ severity, text }) => severity === 'warning' && !wayOut.test(text));
   expect(without.map(({ key }) => key)).toEqual([]);
 });

@@ -1,6 +1,6 @@
 /**
- * What happens to each key of the Compose specification. A test compares this table with the schema. `*` stands for a
- * name, lists have no step of their own, and a row counts for everything below its key too.
+ * How Skep handles each key in the Compose specification. A test compares this table with the schema. `*` matches a
+ * name, list indexes are omitted, and a row also covers all nested keys.
  */
 import { nearest } from '../../base/core/words.ts';
 import type { Finding } from '../read/finding.ts';
@@ -19,10 +19,10 @@ const spelled = (text: string): string[] =>
     });
 const ofServices = (text: string): string[] => spelled(text).map((key) => `services.*.${key}`);
 
-/** The reader has applied these. */
+/** Keys that the reader has already applied. */
 const read = [...spelled('version name include'), ...ofServices('env_file label_file extends profiles')];
 
-/** The other files of this directory translate these, and say so where a value cannot be honoured. */
+/** Keys translated by the other files in this directory, which report any value they cannot honour. */
 const translated = [
   ...ofServices(`
     image pull_policy platform runtime command entrypoint environment user working_dir labels
@@ -53,7 +53,7 @@ interface Row {
   readonly keys: readonly string[];
   readonly severity: Finding['severity'];
   readonly text: string;
-  /** Values that ask for what Skep does anyway. */
+  /** Values that already match Skep's behaviour. */
   readonly fine?: readonly unknown[];
 }
 
@@ -263,7 +263,7 @@ const rows: readonly Row[] = [
   ),
 ];
 
-/** `read`, `translated`, or what Skep says instead. */
+/** Maps each key to `read`, `translated`, or the finding to report. */
 export const keyTable: ReadonlyMap<string, 'read' | 'translated' | Row> = new Map<
   string,
   'read' | 'translated' | Row
@@ -278,7 +278,7 @@ const isMistyped = (key: string): boolean =>
   key !== 'x-skep' && nearest(key.slice(2), ['skep']) !== undefined;
 const holdsNames = /^(services|networks|volumes|secrets|configs|services\.\*\.(depends_on|networks))$/;
 
-/** Says what happens instead of each key that Skep does not honour. */
+/** Reports a finding for each key that Skep does not honour. */
 export function reportKeys({ project, top }: Job, { mesh }: Earlier): void {
   walk(project, [], (value, path) => {
     const key = path

@@ -1,4 +1,4 @@
-/** One place in a project, and the way to say something about it. */
+/** A location in a project, with methods for reporting findings there. */
 import { SkepError } from '../../base/core/errors.ts';
 import { type Finding, keyOf, type Path, type Place } from '../read/finding.ts';
 import type { Part, Sources } from '../read/reading.ts';
@@ -26,22 +26,22 @@ export class Location {
     return { ...this.#sources.place(this.path), key: keyOf(this.path) };
   }
 
-  /** It would lose data, expose something, or not run at all. */
+  /** For settings that would lose data, expose something, or not run at all. */
   refuse(text: string): undefined {
     return this.say('refused', text);
   }
 
-  /** The application runs, but not as the file says. */
+  /** The application runs, but not as the file specifies. */
   warn(text: string): undefined {
     return this.say('warning', text);
   }
 
-  /** It is honoured, in a way that the operator should know. */
+  /** The setting is honoured, with a caveat that the operator should know about. */
   note(text: string): undefined {
     return this.say('note', text);
   }
 
-  /** Runs a check of the server, and turns its error into a refusal. */
+  /** Runs one of the server's validations and reports its error as a finding. */
   check(run: () => void): void {
     try {
       run();
@@ -75,7 +75,7 @@ export const distinct = <T>(list: readonly T[]): T[] => [
   ...new Map(list.map((one) => [JSON.stringify(one), one])).values(),
 ];
 
-/** `key=value` or `host:port`, cut at the first separator. */
+/** Splits `key=value` or `host:port` at the first separator. */
 export function cut(text: string, separator: string | RegExp): [string, string | undefined] {
   const at = typeof separator === 'string' ? text.indexOf(separator) : text.search(separator);
   return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];

@@ -1,4 +1,4 @@
-/** The lines under `volumes` that count for a service: its own, and those of the services in its `volumes_from`. */
+/** Collects the `volumes` entries that apply to a service: its own, and those inherited through `volumes_from`. */
 import { cleanPath } from '../read/paths.ts';
 import type { Mount } from '../read/project.ts';
 import type { Job, Member } from './job.ts';
@@ -12,12 +12,12 @@ export interface Line {
   readonly isLent: boolean;
 }
 
-/** By the path in the container. */
+/** Keyed by container path. */
 export type Lines = ReadonlyMap<string, Line>;
 
 const lenderOf = (text: string): string[] => text.replace(/^service:/, '').split(':');
 
-/** It works each service out once, however many others borrow from it. */
+/** Resolves each service only once, however many others inherit from it. */
 export function mountLines({ members }: Job): (member: Member) => Lines {
   const byName = new Map(members.map((member) => [member.name, member]));
   const lent = new Set(

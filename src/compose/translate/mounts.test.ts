@@ -28,15 +28,15 @@ test.each<[string, object]>([
   expect(use).toEqual({ name: expect.any(String), path: expect.any(String), ...access });
 });
 
-test('a writable file is a warning with the way out', () => {
+test('warns about a writable file mount and suggests a fix', () => {
   const said = (mount: string) =>
     translated(fileWith(`volumes: ["${mount}"]`), { disk }).findings.map(lineOf);
   expect(said('./key:/k')).toEqual([expect.stringMatching(/^2 warning .*mounted read-only.*directory.*:ro/)]);
   expect(said('./key:/k:ro')).toEqual([]);
 });
 
-// With a walk for each line, this takes 10^41 steps.
-test('a chain of volumes_from is worked out once for each service', () => {
+// Without memoisation, this would take 10^41 steps.
+test('resolves each service in a volumes_from chain only once', () => {
   const services = Array.from(
     { length: 198 },
     (_, at) => `  s${at + 2}: {image: a, volumes_from: [s${at + 1}, "s${at}:ro"]}`,
@@ -60,7 +60,7 @@ test.each([
   ['./данные', './логи', 'project.folder'],
   ['./data', '../data', 'data.folder'],
   ['./db/data', './db-data', 'db-data.folder'],
-])('%s and %s each keep their volume when the other comes and goes', (first, second, usual) => {
+])('%s and %s each keep their volume when the other is added or removed', (first, second, usual) => {
   expect(new Set(namesOf(specOf(mounting([first, second])))).size).toBe(2);
   for (const disk of [{}, { [first.slice(2)]: directoryItem() }]) {
     const alone = specOf(mounting([first], { disk }));
@@ -74,7 +74,7 @@ test.each([
   }
 });
 
-test('a volume that may belong to either twin is refused, and the hint is a way out', () => {
+test('rejects a volume that could belong to either directory, and the suggested rename fixes it', () => {
   const paths = ['./data', '../data'];
   const { spec, findings } = mounting(paths, { earlier: { volumes: ['data.folder'] } });
   expect(spec).toBeUndefined();
@@ -82,7 +82,7 @@ test('a volume that may belong to either twin is refused, and the hint is a way 
   expect(namesOf(specOf(mounting(paths, { earlier: { volumes: [renamed] } })))[0]).toBe(renamed);
 });
 
-test('a volume that binds a relative path is that directory', () => {
+test('treats a volume that binds a relative path as a mount of that directory', () => {
   const texts = {
     'compose.yml': `${fileWith('volumes: ["v:/v", "w:/w"]', 'volumes: {v: {driver_opts: {o: bind, device: ./d}}}')}\ninclude: [sub/c.yml]`,
     'sub/c.yml': 'volumes: {w: {driver_opts: {type: none, o: bind, device: ../d/w}}}',
@@ -95,7 +95,7 @@ test('a volume that binds a relative path is that directory', () => {
   ]);
 });
 
-test('~ is the home directory', () => {
+test('expands ~ to the home directory', () => {
   const keys = 'volumes: ["~/data:/d"]';
   expect(lrpOf(keys, '', { shell: { HOME: '/home/ann' } })?.mounts).toMatchObject([
     { kind: 'host', source: '/home/ann/data' },
@@ -103,7 +103,7 @@ test('~ is the home directory', () => {
   expect(() => lrpOf(keys)).toThrow('only if HOME is set');
 });
 
-test('the name of the service in that of a volume gives each service its own', () => {
+test('a service name template in a volume name gives each service its own volume', () => {
   const rest =
     '  b: {image: b, volumes: ["v:/v", "v:/w"]}\nvolumes: {v: {name: "{{.Service.Name}}_{{.Task.Slot}}"}}';
   const { volumes, services } = specOf(translated(fileWith('volumes: ["v:/v"]', rest)));

@@ -1,4 +1,4 @@
-/** What a service mounts: volumes, directories of the hosts, files and directories of the project, and memory. */
+/** Translates a service's mounts: volumes, bind mounts, project files and directories, and tmpfs. */
 
 import { slugOf } from '../../model/application-names.ts';
 import { hostMountRefusal, systemPath } from '../../model/host-mounts.ts';
@@ -16,9 +16,9 @@ export interface Mounted {
   readonly mounts: LrpMount[];
   readonly tmpfs: { path: string; options: string | undefined }[];
   readonly carried: Carried[];
-  /** Of the directories that become volumes. They may name the ports of other services. */
+  /** Text from directories that become volumes, which may mention other services' ports. */
   readonly texts: string[];
-  /** It writes to a directory of its host, so it must stay on that host. */
+  /** The service writes to a bind mount, so it must stay on its host. */
   isSticky: boolean;
 }
 
@@ -53,7 +53,7 @@ function addVolume(volumes: Volumes, line: Line, path: string, mounted: Mounted)
     subpath: subpath ? cleanPath(subpath) : undefined,
   } as const;
   if (!mount.source) {
-    // Docker gives each container its own, unless another service borrows it.
+    // Docker gives each container its own anonymous volume, unless it is shared through `volumes_from`.
     mounted.mounts.push({
       ...common,
       volume: volumes.unnamed(owner, path, location),
@@ -110,14 +110,14 @@ function addLocal(
   }
   const held = volumes.holding(local, location);
   if (held !== undefined) {
-    // A large one holds data and logs, which name ports by chance.
+    // Skip large directories. They hold data and logs, where port numbers appear by chance.
     if (item.kind === 'folder' && 'base64' in item.packed) mounted.texts.push(item.text);
     mounted.mounts.push({
       kind: 'volume',
       ...held,
       path,
       readOnly: mount.read_only || undefined,
-      // Docker copies the files of the image into an empty volume, also if that is a directory.
+      // Docker populates an empty volume from the image, even if the volume binds a directory.
       noCopy: mount.type === 'bind' || mount.volume?.nocopy || undefined,
     });
   } else if (item.kind === 'missing') {
@@ -157,7 +157,7 @@ function addHost(
   }
 
   const isSystem = systemPath.test(source);
-  // Docker creates a directory that is missing. In the place of a socket or a file of the system, that would harm the host.
+  // Docker creates a missing source as a directory. Doing so in place of a socket or system file would damage the host.
   const create = createsPath(mount) && (!isSystem || source.startsWith('/tmp/'));
   const host = {
     kind: 'host',

@@ -10,7 +10,7 @@ const lrpsOf = (services: readonly string[], rest = '') =>
   specOf(read(services, rest)).services.map(({ lrp }) => lrp);
 const said = (services: readonly string[], rest = '') => read(services, rest).findings.map(lineOf);
 
-test("a service on Docker's bridge is kept apart from those on networks", () => {
+test("isolates a service on Docker's default bridge from services on other networks", () => {
   const innerOf = (...services: string[]) => lrpsOf(services).map((lrp) => lrp.innerNetworks);
   const bridge = 'network_mode: bridge';
   expect(innerOf(bridge, '')).toEqual([[], ['default']]);
@@ -20,7 +20,7 @@ test("a service on Docker's bridge is kept apart from those on networks", () => 
   ]);
 });
 
-test.each(['host', 'none'])("the external network %s is Docker's own", (name) => {
+test.each(['host', 'none'])("treats the external network %s as Docker's built-in one", (name) => {
   const rest = `networks: {outside: {external: true, name: ${name}}, back: }`;
   const { services, externalNetworks } = specOf(read(['networks: [outside]'], rest));
   expect([services[0]?.lrp.networkMode, services[0]?.lrp.networks, externalNetworks]).toEqual([
@@ -44,7 +44,7 @@ test.each([
   expect(lrpsOf([`environment: {TO: "${target}"}`, ''])[1]?.expose).toContainEqual({ port: 81, protocol });
 });
 
-test('a name with another network of the file is an alias when a service uses it', () => {
+test('adds a network-qualified alias only if a service uses it', () => {
   const aliasesOf = (target: string) =>
     lrpsOf([`networks: [back], command: ping ${target}`, 'networks: [back]'], 'networks: {back: }')[1]
       ?.service?.aliases;
@@ -52,7 +52,7 @@ test('a name with another network of the file is an alias when a service uses it
   expect(aliasesOf('b')).toEqual(['shop_b']);
 });
 
-test('scaled services have a name for each instance, and one note says how to get their addresses', () => {
+test('scaled services get per-instance names, and a single note explains how to look them up', () => {
   expect(lrpsOf(['scale: 2', '']).map((lrp) => lrp.service?.nameInstances)).toEqual([true, undefined]);
   expect(said(['scale: 2', 'deploy: {replicas: 3}'])).toEqual([
     expect.stringMatching(/note.*a\.scale.*tasks\.a.*dnsrr/),
@@ -65,7 +65,7 @@ test.each([
   ['dns: [192.0.2.1, 192.0.2.2, 192.0.2.3]', [/warning.*at most two/]],
   ['hostname: b', [/warning.*a\.hostname.*used by service b/]],
   ['hostname: "a-{{.Task.Slot}}"', [/warning.*a\.hostname.*Use 0\.a/]],
-])('%s is honoured or a warning', (keys, wanted) => {
+])('honours or warns about %s', (keys, wanted) => {
   expect(said([keys, ''])).toEqual(wanted.map((one) => expect.stringMatching(one)));
 });
 

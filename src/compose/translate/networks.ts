@@ -1,4 +1,4 @@
-/** The names of services, their networks, and who may reach whom. */
+/** Translates service names, networks, and isolation between services. */
 import { withoutDockerParts } from '../../api/networking/network-names.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import { serviceNameSchema } from '../../model/service.ts';
@@ -9,7 +9,7 @@ import { type Fields, isGlobal, type Job, type Member, replicasOf } from './job.
 import { cut, distinct, type Location, some } from './location.ts';
 import { sharesNetwork, sidecarsOf } from './sidecars.ts';
 
-/** A stack has no `network_mode`. It names Docker's own network `host` or `none` as an external one. */
+/** Swarm stacks have no `network_mode`. They declare Docker's built-in `host` or `none` network as external instead. */
 export function withNetworkMode({ networks }: Project, service: Service, location: Location): Service {
   const keys = networksOf(service);
   const mode = keys
@@ -35,8 +35,8 @@ function noteSharedAliases({ service: { networks = {} }, location }: Member): vo
 }
 
 /**
- * Which service answers to which name in the application. The names of services come first.
- * @param dotted the words with a dot in all that the services get
+ * Maps each DNS name in the application to its service. Service names take precedence.
+ * @param dotted the dotted words found in the services' configuration
  */
 export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Member> {
   const { members } = job;
@@ -96,7 +96,7 @@ export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Mem
           `Other services cannot resolve this service's instances by this name. Use 0.${member.name}, 1.${member.name} and so on.`,
         );
   }
-  // The name servers know `NAME.NETWORK` only for the default network and shared ones.
+  // The DNS servers resolve `NAME.NETWORK` only for the default network and shared networks.
   for (const [name, member] of owners)
     for (const key of networksOf(member.service).filter((one) => one !== 'default' && !isShared(job, one))) {
       const long = `${name}.${job.project.name}_${key}`.toLowerCase();
@@ -105,7 +105,7 @@ export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Mem
   return owners;
 }
 
-/** The service that a name leads to, also one for its instances, and one that Docker would make. */
+/** Resolves a hostname to its service, including instance names and names that Docker would generate. */
 export function ownerOf(
   { project }: Job,
   owners: ReadonlyMap<string, Member>,
@@ -119,7 +119,7 @@ export function ownerOf(
   );
 }
 
-/** Compose answers a name with the address of each container. Swarm has one address for the service, as Skep does. */
+/** Compose resolves a name to every container's address. Swarm and Skep use one address per service. */
 export function noteOneAddress({ members }: Job): void {
   const { name, service, location } =
     members.find(
@@ -149,9 +149,11 @@ function isShared({ project }: Job, key: string): boolean {
 
 const isOnBridge = ({ network_mode: mode }: Service): boolean => mode === 'bridge' || mode === 'default';
 
-/** Undefined: every two services share a network, so one network for the whole application is enough. */
+/**
+ * Returns undefined if every pair of services shares a network, since one network for the application is then enough.
+ */
 function innerNetworksOf(job: Job, { service }: Member): string[] | undefined {
-  // Docker's own bridge is a network that no key of the file names.
+  // Docker's default bridge acts as a network that has no key in the file.
   const all = job.members
     .map((one) => (isOnBridge(one.service) ? [''] : networksOf(one.service)))
     .filter((keys) => keys.length > 0);
@@ -168,7 +170,7 @@ export function externalNetworksOf({ project, members }: Job): string[] {
   return distinct(used.filter(({ external }) => external).map(({ name }) => name)).sort();
 }
 
-/** The networks of a service on which other applications can be. */
+/** Returns the service's networks that other applications can join. */
 function sharedNetworksOf(job: Job, { service }: Member): Fields['networks'] {
   return some(
     Object.entries(service.networks ?? {}).flatMap(([key, use]) => {
@@ -179,14 +181,19 @@ function sharedNetworksOf(job: Job, { service }: Member): Fields['networks'] {
   );
 }
 
-/** @param dialsDotted it uses a name with a dot, which some resolvers look up only with `ndots:2` */
-/** The address of a service opens only after its check has passed. So a check must find the container by each name. */
+/**
+ * A service's address works only after its health check passes, so names used in the check must resolve to the
+ * container itself.
+ */
 function checkedNames({ service, name }: Member, names: readonly string[]): string[] {
   const words = new Set(JSON.stringify(service.healthcheck?.test ?? '').split(/[^\w.-]+/));
   return [name, ...names.filter((one) => one !== name && words.has(one))];
 }
 
-/** @param names those that lead to this service alone */
+/**
+ * @param names the names that resolve only to this service
+ * @param dialsDotted the service uses a dotted name, which some resolvers look up only with `ndots:2`
+ */
 export function networkFields(
   job: Job,
   member: Member,

@@ -1,4 +1,4 @@
-/** Leads a complaint about a field of the API back to the key of the file, in the file's words and units. */
+/** Maps a validation error on an API field back to its Compose key, using Compose's terms and units. */
 import type { z } from 'zod';
 import type { Path } from '../read/finding.ts';
 import { cleanPath } from '../read/paths.ts';
@@ -9,7 +9,7 @@ import { isObject } from './location.ts';
 const limits = 'deploy.resources.limits';
 const reserved = 'deploy.resources.reservations';
 
-/** The keys that a field may come from, where its name in snake case does not say it. The longest match counts. */
+/** The Compose keys that a field may come from, if not simply its name in snake case. The longest match wins. */
 const origins: Readonly<Record<string, string>> = {
   'action.args': 'command',
   'action.dir': 'working_dir',
@@ -51,7 +51,7 @@ const origins: Readonly<Record<string, string>> = {
   'update.backPace.watchMs': 'deploy.rollback_config.monitor',
 };
 
-/** What people call the parts of an entry. */
+/** User-facing names for the parts of an entry. */
 const parts: Readonly<Record<string, string>> = {
   name: 'The name',
   value: 'The value',
@@ -76,7 +76,7 @@ const valueAt = (from: unknown, path: Path): unknown =>
 const snakeCase = (field: string): string =>
   field.replace(/Ms$/, '').replace(/[A-Z]/g, (capital) => `_${capital.toLowerCase()}`);
 
-/** @param made the service as the translation has made it */
+/** @param made the translated service */
 export function refuseField(member: Member, made: unknown, issue: z.core.$ZodIssue): void {
   const { service, location, extension } = member;
   const whole = issue.path.slice(2) as Path;
@@ -91,7 +91,7 @@ export function refuseField(member: Member, made: unknown, issue: z.core.$ZodIss
     return location.at(...first).refuse(`${keys.length === 0 ? 'The service name' : 'It'} ${rule}.`);
   const entry = valueAt(made, whole.slice(0, whole.length - path.length + cut + 1));
   const label = isObject(entry) ? (entry['path'] ?? entry['name'] ?? entry['port']) : entry;
-  // The words of a command may hold a password, and keep their places.
+  // Command arguments may contain a password, so identify them by index, which translation preserves.
   if (/^(args|entrypoint|test)$/.test(fields.at(-1) ?? ''))
     return location.at(...first, ...path.slice(cut, cut + 1)).refuse(`It ${rule}.`);
   const found = keys.flatMap((key) => stepsTo(valueAt(service, key), label).map((step) => [...key, step]));
@@ -112,7 +112,7 @@ function keysOf(fields: readonly string[]): string[][] {
   return known?.split(' ').map((key) => key.split('.')) ?? starts.map((start) => start.map(snakeCase));
 }
 
-/** The places in a list or a mapping of the file that have this name, target or value. */
+/** Returns the indexes or keys of the entries that have this name, target or value. */
 function stepsTo(within: unknown, label: unknown): Path {
   if (isObject(within)) return Object.keys(within).filter((key) => key === label);
   const isIt = (item: unknown): boolean =>
@@ -129,7 +129,7 @@ const times = [
   [1, 'ms'],
 ] as const;
 
-/** The API counts in ms, MiB and thousandths of a core. */
+/** Converts limits from the API's units: ms, MiB and millicores. */
 function ruleOf(issue: z.core.$ZodIssue, field: string): string {
   if ((issue.code !== 'too_big' && issue.code !== 'too_small') || issue.origin !== 'number')
     return issue.message;

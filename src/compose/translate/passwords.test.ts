@@ -13,7 +13,7 @@ const valuesOf = ({ secrets }: ApplicationSpec) =>
 const envOf = ({ services }: ApplicationSpec, at = 0) =>
   Object.fromEntries(services[at]?.lrp.env.map(({ name, value }) => [name, value]) ?? []);
 
-test('definitions hold names, and the secrets hold the values', () => {
+test('definitions contain only references, and secrets hold the values', () => {
   const result = translated(
     {
       'compose.yml': `
@@ -68,12 +68,13 @@ test.each([
   'SERVICE_PASSWORD_DB',
   'MYSQL_PWD',
   'SMTP_PASS',
-])('%s is named like a password', (name) => expect(holdsPassword(name, 'x')).toBe(true));
-test.each(['KEYCLOAK_ADMIN', 'PWD', 'TOKEN_TTL', 'SSH_KEY_PATH', 'BYPASS', 'MONKEY'])('%s is not', (name) =>
-  expect(holdsPassword(name, 'x')).toBe(false),
+])('treats %s as a password variable', (name) => expect(holdsPassword(name, 'x')).toBe(true));
+test.each(['KEYCLOAK_ADMIN', 'PWD', 'TOKEN_TTL', 'SSH_KEY_PATH', 'BYPASS', 'MONKEY'])(
+  'does not treat %s as a password variable',
+  (name) => expect(holdsPassword(name, 'x')).toBe(false),
 );
 
-test('a password where no cell fills it in is refused, and no message shows it', () => {
+test('rejects a password in a field that cannot hold secrets, without revealing it', () => {
   const file = 'services: {a: {image: a, labels: {x: "${API_TOKEN}"}, volumes: ["./${API_TOKEN}.txt:/x"]}}';
   const shell = { API_TOKEN: 'tok-123' };
   const said = translated(file, { shell }).findings.map(lineOf).join('\n');
@@ -90,7 +91,7 @@ test('a variable that names an image is not mistaken for a password', () => {
   expect(spec.services[0]?.lrp.image).toBe('tokens:1');
 });
 
-test('a config with a secret in it is a secret', () => {
+test('stores a config that contains a secret as a secret', () => {
   const file =
     'services: {a: {image: a, configs: [c, d]}}\nconfigs: {c: {content: "x=${X}"}, d: {content: "é"}}';
   const spec = specOf(translated(file, { shell: { X: 'y' } }));
@@ -108,7 +109,7 @@ services:
   expect(valuesOf(specOf(result))).toEqual({ shop_a_PASSWORD: undefined, shop_a_PASSWORD_2: 'new' });
 });
 
-test('the container gets what Compose would give it, and the export keeps that', () => {
+test('the container gets the same value as with Compose, even after an export', () => {
   const text = fc.string({
     unit: fc.constantFrom('$', '{', '}', 'A', '${A}', ' ', '"', '\n', 'é', '😀', '“', '\t', '#'),
     maxLength: 6,
@@ -135,19 +136,19 @@ test.each([
   'environment: {MINIO_SECRETKEY: one-pw, ADMINPW: two-pw}',
   'command: celery --broker redis://:one-pw@redis/0',
   'healthcheck: {test: mysqladmin ping --password=one-pw}',
-])('no password stays in %s', (line) => {
+])('extracts every password from %s', (line) => {
   const spec = specOf(translated(`services: {a: {image: a, ${line}}}`));
   expect(JSON.stringify(spec.services)).not.toContain('-pw');
   expect(Object.values(valuesOf(spec))).toEqual(line.match(/\w+-pw/g));
   expect(whatRuns(specOf(translated(exportApplication(spec))))).toEqual(whatRuns(spec));
 });
 
-test('what the shell of the container fills in is no password', () => {
+test('does not treat shell expansions in the container as passwords', () => {
   const test = 'ping --password="$$(cat /run/x)" --password=$$PW mysql://me:$$PW@db';
   expect(specOf(translated(`services: {a: {image: a, healthcheck: {test: '${test}'}}}`)).secrets).toEqual([]);
 });
 
-test('a password for a build is not on the command line of docker', () => {
+test('keeps build passwords off the docker command line', () => {
   const file = 'services: {a: {build: {context: ., args: {NPM_TOKEN: "${T}", LEVEL: "2"}}}}';
   const [build] = translated(file, { shell: { T: 'tok-123' } }).builds;
   expect(build?.args).toEqual(expect.arrayContaining(['--build-arg=NPM_TOKEN', '--build-arg=LEVEL=2']));
@@ -166,7 +167,7 @@ test.each([
   ['healthcheck.test', 'healthcheck: {test: [CMD, redis-cli, -a, one-pw, ping]}'],
   ['environment.DSN', 'environment: {DSN: "me:one-pw@tcp(db:3306)/x"}'],
   ['environment.ARGS', 'environment: {ARGS: "--requirepass one-pw"}'],
-])('a note names the password that stays in %s: %s', (key, line) => {
+])('notes a password left in %s: %s', (key, line) => {
   expect(notesOf(line)).toEqual([
     expect.stringContaining(`note services.a.${key}: This value appears to contain a password`),
   ]);

@@ -1,4 +1,4 @@
-/** Decides which values are secrets, and takes them out of the texts that go into definitions. */
+/** Decides which values are secrets, and extracts them from service definitions. */
 import { holdsPassword, innerPassword, isPassword } from '../../model/passwords.ts';
 import type { TextPart } from '../../model/references.ts';
 import type { Path } from '../read/finding.ts';
@@ -7,7 +7,7 @@ import { base64Of } from './contents.ts';
 import type { Job } from './job.ts';
 import { type Location, walk } from './location.ts';
 
-/** Where the cell fills secrets in, or where the text does not go into a definition. */
+/** True for fields where the cell substitutes secrets, and for fields that are not stored in a definition. */
 function mayHoldSecrets(path: Path): boolean {
   const [section, , key, inner] = path.map(String);
   if (path.some((step, at) => at !== 1 && /^x-(?!skep$)/.test(`${step}`))) return true;
@@ -21,11 +21,11 @@ function mayHoldSecrets(path: Path): boolean {
 
 export class Passwords {
   readonly #job: Job;
-  /** Variables that are no secrets, because the plan shows them anyway or the file says so. */
+  /** Variables that are not secrets, because the plan shows them anyway or the file marks them as plain. */
   readonly #plain: Set<string>;
-  /** What must not appear in any message, and the name to show instead. */
+  /** Values to redact from messages, and the names to show instead. */
   readonly #hidden = new Map<string, string>();
-  /** Passwords that the file spells out, and the names of their secrets. */
+  /** Literal passwords in the file, and the names of their secrets. */
   readonly #spelled = new Map<string, string>();
 
   constructor(job: Job) {
@@ -48,7 +48,7 @@ export class Passwords {
   #look(location: Location): void {
     for (const part of location.parts) {
       const { variable, text } = part;
-      // No new value may take the name of a secret that stays.
+      // Reserve the stored secret's name so that a new value cannot take it.
       if (variable !== undefined && this.#isKept(part))
         this.#job.contents.add('secret', variable.name, undefined);
       if (variable === undefined || this.#job.extension.plain.includes(variable.name)) continue;
@@ -76,7 +76,7 @@ export class Passwords {
     (variable?.from === 'unset' || variable?.from === 'default') &&
     this.#job.extension.stored.includes(variable.name);
 
-  /** A variable named like a password, with at least a piece of its value in the file. */
+  /** Whether the variable is named like a password and at least part of its value is a literal in the file. */
   #isSpelledPassword(location: Location, value: string): boolean {
     const key = `${location.path.at(-1)}`;
     if (!isPassword(key, value) || this.#job.extension.plain.includes(key)) return false;
@@ -87,7 +87,7 @@ export class Passwords {
     );
   }
 
-  /** The value of a variable of a service. */
+  /** Splits an environment value into text and secret references. */
   ofVariable(location: Location, value: string): TextPart[] {
     const [, service, , key] = location.path;
     if (this.#job.extension.plain.includes(`${key}`)) return this.#partsOf(location, (text) => [text]);
@@ -95,7 +95,7 @@ export class Passwords {
     return this.#partsOf(location, (text) => this.#withoutPasswords(text, `${service}_${key}`));
   }
 
-  /** A word of a command or a check. */
+  /** Splits a command or health check argument into text and secret references. */
   ofWord(location: Location): TextPart[] {
     const [, service, key, inner] = location.path;
     const isStep = key === 'x-skep' && (inner === 'setup' || inner === 'main');
@@ -124,7 +124,7 @@ export class Passwords {
         continue;
       }
       const { name, from, whole } = part.variable;
-      // Two env files may give one name two values.
+      // Two env files may set the same variable to different values.
       const file =
         from === 'env_file'
           ? location.place.file.replace(/^.*\/|^\.env$/g, '').replace(/^\.(env$)?/, '')
@@ -136,7 +136,7 @@ export class Passwords {
     return [...result, ...ofText(plain)];
   }
 
-  /** People repeat a password in a check or in the URL of another service. */
+  /** Passwords are often repeated in a health check or in another service's URL. */
   #withoutSpelled(text: string): TextPart[] {
     for (const [value, preferredName] of this.#spelled) {
       if (!text.includes(value)) continue;
@@ -148,7 +148,7 @@ export class Passwords {
     return [text];
   }
 
-  /** The reference is the name of the secret without the application's, and can be the name of an environment variable. */
+  /** The reference is the secret's name without the application prefix, and is a valid environment variable name. */
   #store(request: string, value: string | undefined, isHidden: boolean): TextPart {
     const { contents, project } = this.#job;
     const variable = request.replace(/\W/g, '_').replace(/^(?=\d)/, '_');
@@ -158,7 +158,7 @@ export class Passwords {
     return { ref };
   }
 
-  /** A message quotes values of the file, and a password may stand in one. */
+  /** Redacts passwords from a message, which may quote values from the file. */
   hide(text: string): string {
     let shown = text;
     for (const [value, name] of this.#hidden)

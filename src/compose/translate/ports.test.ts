@@ -6,7 +6,7 @@ const lrpOf = (keys: string) => specOf(read(keys)).services[0]?.lrp;
 const said = (keys: string): string[] =>
   read(keys).findings.flatMap((one) => (/ports|expose/.test(one.key) ? [lineOf(one)] : []));
 
-test('a port at 127.0.0.1 may be one of those that cells choose', () => {
+test('allows publishing port 27017 on 127.0.0.1', () => {
   const keys = 'ports: ["127.0.0.1:27017:27017"]';
   expect(lrpOf(keys)?.service?.publish).toEqual([
     { hostPort: 27_017, containerPort: 27_017, protocol: 'tcp', hostOnly: true },
@@ -14,21 +14,21 @@ test('a port at 127.0.0.1 may be one of those that cells choose', () => {
   expect(said(keys)).toEqual([expect.stringMatching(/ note .* unavailable while the agent restarts/)]);
 });
 
-test('a port from 30000 answers on the host of the instance', () => {
+test("publishes ports in the dynamic range only on the instance's host", () => {
   expect(lrpOf('ports: ["32400:32400", "30303:30303/udp"]')?.fixedPorts).toEqual([
     { hostPort: 32_400, containerPort: 32_400 },
     { hostPort: 30_303, containerPort: 30_303, protocol: 'udp' },
   ]);
 });
 
-test('the way out of a port at one address works', () => {
+test('the suggested fix for a port bound to one address works', () => {
   const [, way = ''] = /replace this line with (.*)/.exec(said('ports: ["192.168.1.5:81:80"]').join()) ?? [];
   expect(lrpOf(way)?.service?.publish).toEqual([
     { hostPort: 81, containerPort: 80, protocol: 'tcp', allowFrom: ['192.168.1.0/24'] },
   ]);
 });
 
-test('the way out of a large range works', () => {
+test('the suggested fix for a large port range works', () => {
   const keys = 'ports: ["10000-10500:10000-10500/udp"]';
   expect(said(keys)).toEqual([
     expect.stringMatching(/^2 refused services.a.ports: This defines 501 ports, .* network_mode: host/),

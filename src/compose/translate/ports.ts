@@ -13,12 +13,12 @@ export interface Ports {
   readonly expose: ExposedPort[];
 }
 
-/** What an LRP can have of each kind. Each one takes a port of the host, of which there are a few thousand. */
+/** Per-LRP limits for each kind of port. Each port uses one of a few thousand host ports. */
 const most: Readonly<Record<keyof Ports, number>> = { ports: 64, fixedPorts: 256, publish: 256, expose: 256 };
 const hostWay =
   "Use a smaller port range, or network_mode: host, which exposes all of the service's ports on its host.";
 
-/** Which service has which port of the hosts, such as `8080/tcp`. */
+/** Maps a host port, such as `8080/tcp`, to the service that uses it. */
 export type Taken = Map<string, { readonly name: string; readonly isEverywhere: boolean }>;
 
 /** @param isInternal all its networks are internal, so Docker would publish nothing */
@@ -54,7 +54,7 @@ export function portsOf(member: Member, isInternal: boolean, taken: Taken): Port
   });
 }
 
-/** The reader makes an entry of each port of a range. This puts them together again. */
+/** The reader expands a range into one entry per port. This regroups them. */
 function rangesOf({ service, location }: Member): { readonly place: Location; readonly ports: Port[] }[] {
   const ranges: { readonly place: Location; readonly ports: Port[] }[] = [];
   for (const [at, port] of (service.ports ?? []).entries()) {
@@ -79,7 +79,7 @@ function withinLimits({ service, location }: Member, all: Ports): Ports {
   if (kind === undefined || service.network_mode === 'none') return all;
   const place = location.at(service.ports === undefined ? 'expose' : 'ports');
   if (service.network_mode === 'host') {
-    // Half leaves room for the ports that other services dial.
+    // Leave half for the ports that other services connect to.
     const named = most.expose / 2;
     place.note(
       `All ports are reachable on the host, but only the first ${named} are also reachable by service name.`,
@@ -111,7 +111,7 @@ function exposedBy(text: string, location: Location): ExposedPort[] {
   }));
 }
 
-/** Returns whether the port answers on the hosts. */
+/** Returns whether the port is published. */
 function addPort(
   port: Port & Pick<ExposedPort, 'protocol'>,
   location: Location,
@@ -149,7 +149,8 @@ function addPort(
     location.warn(
       'UDP ports cannot be published on 127.0.0.1. Processes on the host can connect using the service name instead.',
     );
-  // Games and others have their ports in the range from which cells draw. On one host, as in Compose, they still work.
+  // Some software, such as game servers, uses ports in the cells' dynamic range. They still work on a single host, as
+  // in Compose.
   const isDrawable = isChosen(hostPort) && mode !== 'host' && !hostOnly;
   if (isDrawable && !all.fixedPorts.some((one) => isChosen(one.hostPort)))
     sayOnlyThere(location, service, isSeveral);
@@ -172,7 +173,7 @@ function addPort(
   return true;
 }
 
-/** Compose publishes a port on one host too. A stack expects it on all, and so do several instances. */
+/** Compose also publishes a port on only one host, but Swarm stacks and replicated services expect it on all hosts. */
 function sayOnlyThere(location: Location, { deploy = {} }: Member['service'], isSeveral: boolean): void {
   const text = `Ports ${chosenPorts.from} to ${chosenPorts.to} are published only on the host running the instance. Each host can run at most one instance.`;
   const isOfStack = deploy.mode !== 'global' && Object.keys(deploy).some((key) => key !== 'resources');

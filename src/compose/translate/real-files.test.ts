@@ -23,7 +23,9 @@ import { routingOf } from '../traefik/traefik.ts';
 import { pathsOf } from './disk.ts';
 import { translate } from './translate.ts';
 
-/** The collections hold only the Compose files. What they mount counts as there: a file if its name looks like one. */
+/**
+ * The samples contain only Compose files. Assume that every mounted path exists, as a file if its name looks like one.
+ */
 const diskOf = (reading: Reading) =>
   new Map(
     pathsOf(reading).map((path) => [
@@ -53,7 +55,7 @@ describe.skipIf(because(noSharedCompose))('real files', () => {
     .filter(({ error }) => error === undefined)
     .map(({ file }) => planned('stacks', file));
 
-  test('95 % of those without a host folder are planned whole: no refusal, and no warning but of a writable file', () => {
+  test('95 % of files without a host directory plan with no errors, and no warnings except for writable files', () => {
     const counted = files.filter(({ reading }) => !needsHostFolder(reading));
     const rest = counted.filter(({ findings }) =>
       findings.some(({ severity, text }) => severity !== 'note' && !text.includes('and mounted read-only')),
@@ -66,14 +68,14 @@ describe.skipIf(because(noSharedCompose))('real files', () => {
     expect(whole / counted.length, rest.map(({ file }) => file).join(', ')).toBeGreaterThanOrEqual(0.95);
   });
 
-  test('each finding names its line, and each result passes the checks of the server', () => {
+  test('every finding has a line number, and every spec passes server validation', () => {
     for (const { file, findings, spec } of [...files, ...stacks]) {
       expect(findings.filter(({ line, key }) => line === 0 || key === '').map(lineOf), file).toEqual([]);
       if (spec !== undefined) expect(specProblem(applicationSpecSchema.parse(spec)), file).toBeUndefined();
     }
   });
 
-  test('no password of the env file stands in a definition or a finding', () => {
+  test('no password from the env file appears in a definition or finding', () => {
     for (const { file, reading, findings, spec } of files) {
       const shown = JSON.stringify([findings, { ...spec, secrets: undefined }]);
       const values = Object.entries(reading.project.services).flatMap(([name, { environment = {} }]) =>
@@ -83,7 +85,7 @@ describe.skipIf(because(noSharedCompose))('real files', () => {
             ({ variable }) => variable?.from === '.env' && /(PASSWORD|SECRET|TOKEN)$/.test(variable.name),
           ),
       );
-      // The env file gives each variable its own name in small letters, and some files have that word too.
+      // The env file sets each variable to its own name in lowercase, and some files contain that word too.
       const isWhole = (text: string) => new RegExp(`(?<![\\w/-])${text}(?![\\w=-])`).test(shown);
       expect(
         values.filter(({ text }) => text.includes('_') && isWhole(text)),
@@ -92,7 +94,7 @@ describe.skipIf(because(noSharedCompose))('real files', () => {
     }
   });
 
-  test('the export of each, read without variables and files, changes nothing', () => {
+  test('every export round-trips without variables or files', () => {
     for (const { file, spec } of [...files, ...stacks]) {
       if (spec === undefined) continue;
       const text = exportApplication(spec);
@@ -102,14 +104,14 @@ describe.skipIf(because(noSharedCompose))('real files', () => {
         back.secrets.filter(({ base64 }) => base64 !== undefined),
         file,
       ).toEqual([]);
-      // `x-skep.lrp` would hide the edits of whoever changes the file.
+      // `x-skep.lrp` would override later edits to the file.
       expect(text, file).not.toMatch(/^ +lrp:/m);
     }
   });
 
-  test('of the stacks, only those are refused that would lose a protection or a path', () => {
+  test('rejects only the stacks that would lose a security setting or a path', () => {
     const refused = stacks.filter(({ spec }) => spec === undefined).map(({ file }) => file.split('/')[0]);
-    // A path in the home folder, and an encrypted network.
+    // One uses a path in the home directory, and the other an encrypted network.
     expect(refused).toEqual(['platform', 'shop']);
   });
 });

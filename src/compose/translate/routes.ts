@@ -1,4 +1,4 @@
-/** The routes under `x-skep` of the services. */
+/** Translates the services' `x-skep.routes`. */
 import { refuseHash, refuseLargeHeaders, refuseUseless } from '../../api/routes/route-change.ts';
 import { anyHost, applicationRouteSchema, imagePort, type RouteSpec, routeName } from '../../model/route.ts';
 import { refuseIssue } from './extension.ts';
@@ -16,7 +16,7 @@ function tcpPorts({ ports, expose, publish, fixedPorts }: Ports): number[] {
   return distinct([...ports, ...tcp.map((one) => ('port' in one ? one.port : one.containerPort))]);
 }
 
-/** A service of this file exposes the port that the edge asks. */
+/** If the forward auth service is in this file, exposes the port that the edge calls. */
 function loginOf({ service, ...login }: Login, services: Services, location: Location): object | undefined {
   const own = services.find(({ member }) => member.name === service || member.guid === login.guid);
   own?.ports.expose.push({ port: login.port, protocol: 'tcp' });
@@ -32,7 +32,7 @@ function loginOf({ service, ...login }: Login, services: Services, location: Loc
 /** Two services with the same route share its requests. The ports that routes name are added to `expose`. */
 export function routesOf(services: Services): RouteSpec[] {
   const routes = new Map<string, RouteSpec>();
-  // The ports that routes add must not count, or the order of the services would matter.
+  // Ignore ports added by routes, or the result would depend on the order of the services.
   const declared = services.map((one) => ({ ...one, known: tcpPorts(one.ports) }));
   for (const { member, ports, known } of declared) {
     for (const [at, { name, port: given, weight, ...settings }] of member.extension.routes.entries()) {

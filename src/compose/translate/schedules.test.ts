@@ -28,7 +28,7 @@ test('a schedule belongs to its service, and survives an export', () => {
   );
 });
 
-test('a service without one sends no field that an older server would refuse', () => {
+test('omits the schedules field when empty, since older servers reject it', () => {
   expect(specOf(translated('services: {db: {image: db}}')).services[0]).not.toHaveProperty('schedules');
 });
 
@@ -41,7 +41,7 @@ test.each([
   [file('cron: daily, every: 1h'), 'dump.every', 'Unknown x-skep key'],
   [file('cron: daily', 'a b'), 'a b', 'may only contain'],
   [file('cron: daily, command: [dump, hunter-2]'), 'dump.command', 'appears to contain a password'],
-])('finding %#', (text, key, words) => {
+])('reports a finding for problematic schedule %#', (text, key, words) => {
   const finding = translated(text).findings.find((one) => one.key.includes('schedules'));
   expect(finding).toMatchObject({ key: expect.stringContaining(key), text: expect.stringContaining(words) });
 });

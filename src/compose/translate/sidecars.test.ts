@@ -71,7 +71,7 @@ test('services behind a VPN become its sidecars, and keep their names, ports, ro
   expect(settings).toMatch(/NET_ADMIN.*\/srv\/downloads.*\/dev\/net\/tun/s);
 });
 
-test('the export has the sidecars as services again', () => {
+test('exports sidecars as services', () => {
   const spec = specOf(translated(vpnFile));
   const text = exportApplication(spec);
   expect(text).toMatch(/ {2}torrent:\n(?: {4}.*\n)*? {4}network_mode: service:gluetun\n/);
@@ -90,7 +90,7 @@ test.each([
     { name: 'y', image: 'y:1', after: 'started' },
   ],
   [{ name: 'web', image: 'web:1', after: 'started', secrets: [{ name: 'key', env: 'KEY' }] }],
-])('sidecars that no service can say are exported under x-skep: %j', (...sidecars) => {
+])('exports sidecars under x-skep if they cannot be expressed as services: %j', (...sidecars) => {
   const { services, ...rest } = specOf(translated('services: {web: {image: web}}'));
   const spec = applicationSpecSchema.parse({
     ...rest,
@@ -99,7 +99,7 @@ test.each([
   expect(specOf(translated(exportApplication(spec))).services).toEqual(spec.services);
 });
 
-test('they start in the order of depends_on, whatever the order in the file', () => {
+test('sidecars start in depends_on order, regardless of file order', () => {
   const waits =
     'depends_on: {d: {condition: service_completed_successfully}, c: {condition: service_started}}';
   const [only] = specOf(read('', `${inA}, ${waits}`, inA, `${inA}, restart: on-failure`)).services;
@@ -110,14 +110,14 @@ test('they start in the order of depends_on, whatever the order in the file', ()
   ]);
 });
 
-test('a chain ends at the service that has the network', () => {
+test('a network_mode chain resolves to the service that owns the network', () => {
   const { services } = specOf(read('network_mode: "service:b"', 'network_mode: "service:c"', ''));
   expect(services.map(({ name, lrp }) => [name, lrp.sidecars?.map((one) => one.name)])).toEqual([
     ['c', ['b', 'a']],
   ]);
 });
 
-test('a circle, a container of another file, and too many are refused', () => {
+test('rejects cycles, containers from other files, and too many sidecars', () => {
   const circle = readTexts(`services: {a: {image: x, network_mode: "service:b"}, b: {image: x, ${inA}}}`);
   expect(circle.findings.map(lineOf)).toEqual([
     expect.stringMatching(/refused services.b.network_mode.*a -> b -> a/),
@@ -163,11 +163,11 @@ test.each([
   ['x-skep: {routes: [b.example.com]}', /refused services.b.x-skep.routes.*expose/],
   ['working_dir: relative', /refused services.b.working_dir.*absolute/],
   ['depends_on: [c]', /warning services.b.depends_on.c.*would deadlock/],
-])('%s on a sidecar has a finding at its line', (keys, finding) => {
+])('reports %s on a sidecar at the right key', (keys, finding) => {
   expect(said('', `${inA}, ${keys}`, 'depends_on: [a]')).toEqual([expect.stringMatching(finding)]);
 });
 
-test('sidecars under x-skep join the services, but no name may come twice', () => {
+test('merges x-skep sidecars with sidecar services, and rejects duplicate names', () => {
   const given = (name: string) => `x-skep: {lrp: {sidecars: [{name: ${name}, image: y}]}}`;
   expect(specOf(read(given('vpn'), inA)).services[0]?.lrp.sidecars?.map(({ name }) => name)).toEqual([
     'vpn',
@@ -176,7 +176,7 @@ test('sidecars under x-skep join the services, but no name may come twice', () =
   expect(said(given('b'), inA)).toEqual([expect.stringMatching(/refused.*"b" twice/)]);
 });
 
-test('a schedule of a sidecar runs inside it, has its name, and is exported there', () => {
+test("a sidecar's schedule runs inside it, is named after it, and is exported with it", () => {
   const job = (more = '') => `x-skep: {schedules: {save: {cron: daily, command: [save]${more}}}}`;
   const spec = applicationSpecSchema.parse(specOf(read(job(', in: true'), `${inA}, ${job(', in: true')}`)));
   expect(spec.services.flatMap(schedulesOf)).toMatchObject([
@@ -189,7 +189,7 @@ test('a schedule of a sidecar runs inside it, has its name, and is exported ther
   expect(said(job(), inA)).toEqual([expect.stringMatching(/warning services.a.x-skep.schedules.*bypasses/)]);
 });
 
-test('a sidecar gets the image that its build makes', () => {
+test('a sidecar uses the image from its build', () => {
   const result = translated(
     `services:\n  a: {image: x}\n  b: {build: {dockerfile_inline: "FROM x"}, ${inA}}`,
   );

@@ -11,7 +11,10 @@ type Dependency = ApplicationService['dependsOn'][number];
 
 export const sharesNetwork = (mode: string | undefined): boolean => /^(service|container):/.test(mode ?? '');
 
-/** Gives each service that shares a network its `main`. As in Docker, a chain ends at the service that has the network. */
+/**
+ * Sets `main` on each service that shares a network. As in Docker, a chain resolves to the service that owns the
+ * network.
+ */
 export function withMains(members: readonly Member[]): Member[] {
   const next = ({ service: { network_mode: mode } }: Member): Member | undefined =>
     members.find(
@@ -23,7 +26,7 @@ export function withMains(members: readonly Member[]): Member[] {
     const chain = [member];
     for (let last = member; sharesNetwork(last.service.network_mode); chain.push(last)) {
       const other = next(last);
-      // Without the other container its traffic would pass no VPN.
+      // Without the other container, traffic could bypass a VPN.
       if (other === undefined)
         return (
           place.refuse(
@@ -41,17 +44,18 @@ export function withMains(members: readonly Member[]): Member[] {
   });
 }
 
-/** The services that run as sidecars of this one, in the order of their starts. */
+/** Returns the services that run as sidecars of `main`, in start order. */
 export function sidecarsOf({ members }: Job, main: Member): Member[] {
   const own = members.filter((one) => one.main === main && replicasOf(one.service) > 0);
-  // The order in the file must not replace instances. Who waits for a check must not hold up those who do not.
+  // Sort so that reordering the file does not replace instances, and sidecars waiting for a health check do not delay
+  // the others.
   const sorted = own.toSorted(
     (a, b) => Number(waitsForMain(a)) - Number(waitsForMain(b)) || (a.name < b.name ? -1 : 1),
   );
   const ordered: Member[] = [];
   const add = (member: Member): void => {
     if (ordered.includes(member)) return;
-    // The reader has refused circles.
+    // The reader has already rejected cycles.
     for (const other of sorted) if (member.service.depends_on?.[other.name] !== undefined) add(other);
     ordered.push(member);
   };
@@ -64,7 +68,7 @@ const waitsFor = ({ service }: Member, { name }: Member): boolean =>
 
 const waitsForMain = (member: Member): boolean => member.main !== undefined && waitsFor(member, member.main);
 
-/** @param lrp what the service would be as an LRP of its own */
+/** @param lrp the service translated as a standalone LRP */
 export function sidecarOf(member: Member, lrp: Readonly<Record<string, unknown>>, all: readonly Member[]) {
   const { name, main = member, location } = member;
   const place = location.at('network_mode');
@@ -147,8 +151,8 @@ function warnOfSharedKeys(
 }
 
 /**
- * By the name of each service with an LRP: what it waits for. An instance starts as a whole, so it waits for all that one of
- * its containers depends on.
+ * Returns the dependencies of each main service, by name. An instance starts as a unit, so it waits for the
+ * dependencies of all its containers.
  */
 export function dependenciesByService(job: Job): Map<string, Dependency[]> {
   const byName = new Map(job.members.map((member) => [member.name, member]));
@@ -160,7 +164,7 @@ export function dependenciesByService(job: Job): Map<string, Dependency[]> {
     const { name } = member.main ?? member;
     for (const asked of dependenciesOf(job, member)) {
       const main = byName.get(asked.service)?.main;
-      // A sidecar that must complete counts as healthy when it has.
+      // A sidecar that must complete is considered healthy once it has completed.
       const condition = main && asked.condition === 'completed' ? 'healthy' : asked.condition;
       const before = waits.get(name) ?? [];
       waits.set(name, merged(before, { ...asked, service: main?.name ?? asked.service, condition }));

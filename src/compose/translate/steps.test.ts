@@ -28,7 +28,7 @@ test('variables and passwords in steps become secrets, and the steps survive an 
   expect(specOf(translated(exported)).services[0]?.lrp).toMatchObject({ setup, main, secrets });
 });
 
-test('a wrong step is refused at its place', () => {
+test('rejects an invalid step and points to the field', () => {
   const { findings } = translated(
     file('setup: {kind: try, action: {kind: download, from: "ftp://a", to: /app}}'),
   );

@@ -7,7 +7,7 @@ import type { Passwords } from './passwords.ts';
 
 type TextAt = (path: Path, text: string) => string;
 
-/** Calls `textAt` for each text in which the cell fills in references. */
+/** Applies `textAt` to each string in which the cell substitutes secret references. */
 function withTexts(step: Step, path: Path, textAt: TextAt): Step {
   if ('action' in step) return { ...step, action: withTexts(step.action, [...path, 'action'], textAt) };
   if ('actions' in step)
@@ -27,7 +27,10 @@ function withTexts(step: Step, path: Path, textAt: TextAt): Step {
   };
 }
 
-/** The parts of all their texts, and the fields once all references of the service are known. */
+/**
+ * Returns the parts of all strings in the steps, and a function that builds the fields once all secret references are
+ * known.
+ */
 export function stepTexts({ extension, location }: Member, passwords: Passwords) {
   const parts = new Map<string, TextPart[]>();
   const fieldsBy = (textAt: TextAt): Fields => ({
@@ -36,7 +39,7 @@ export function stepTexts({ extension, location }: Member, passwords: Passwords)
   });
   fieldsBy((path, text) => {
     const place = location.at('x-skep', ...path);
-    // A number of YAML has no parts.
+    // YAML numbers have no parts.
     parts.set(path.join(), place.parts.length === 0 ? [text] : passwords.ofWord(place));
     return text;
   });

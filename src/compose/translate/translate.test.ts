@@ -17,7 +17,7 @@ const lrpOf = (keys: string, rest = '', more: More = {}) => serviceOf(keys, rest
 const said = (keys: string, rest = '', more: More = {}): string =>
   translated(fileWith(keys, rest), more).findings.map(lineOf).join('\n');
 
-test('services get inner networks only if the file keeps two of them apart', () => {
+test('services get inner networks only if the file isolates two of them from each other', () => {
   const innerOf = (rest: string) =>
     specOf(
       translated(fileWith('networks: [front, back]', `${rest}networks: {front: , back: , out: {name: o}}`)),
@@ -35,7 +35,7 @@ test('services get inner networks only if the file keeps two of them apart', () 
   ]);
 });
 
-test('a service without limits gets none', () => {
+test('applies no default limits to a service', () => {
   expect(lrpOf('')).toMatchObject({
     guid: 'shop_a',
     domain: 'shop',
@@ -99,7 +99,7 @@ test.each([
   ['deploy: {restart_policy: {delay: 0s}}', false, undefined],
   ['', true, 'must'],
   ['restart: on-failure', true, 'must'],
-])('with "%s", awaited: %s, it completes: %s', (keys, isAwaited, expected) => {
+])('with "%s" and awaited %s, completes is %s', (keys, isAwaited, expected) => {
   const rest = isAwaited
     ? '  b: {image: b, depends_on: {a: {condition: service_completed_successfully}}}'
     : '';
@@ -118,11 +118,11 @@ test.each([
   ['deploy: {mode: replicated-job}', undefined],
   ['deploy: {mode: replicated-job, restart_policy: {condition: on-failure}}', {}],
   ['deploy: {mode: replicated-job, restart_policy: {condition: none, delay: 5s}}', undefined],
-])('"%s" is the restart policy %o', (keys, expected) => {
+])('translates "%s" to restart policy %o', (keys, expected) => {
   expect(serviceOf(keys)?.lrp.restart).toEqual(expected);
 });
 
-test('order and rollback_config say how instances are replaced, there and back', () => {
+test('order and rollback_config control how updates and rollbacks replace instances', () => {
   const keys =
     'deploy: {update_config: {order: stop-first}, rollback_config: {parallelism: 3, delay: 2s, monitor: 9s, order: start-first}}';
   expect(serviceOf(keys)?.update).toEqual({
@@ -132,7 +132,7 @@ test('order and rollback_config say how instances are replaced, there and back',
   });
 });
 
-test('update_config and x-skep become the policy of updates', () => {
+test('translates update_config and x-skep into the update policy', () => {
   const keys =
     'deploy: {replicas: 2, update_config: {parallelism: 0, delay: 3s, monitor: 1m, order: start-first}}, x-skep: {canary: 1}';
   expect(serviceOf(keys)?.update).toEqual({
@@ -204,13 +204,13 @@ test.each([
   ],
 ])('%s %s', (keys, rest, expected) => expect(said(keys, rest)).toContain(expected));
 
-test('the route of a service without ports leaves its port to the image', () => {
+test("a route to a service without ports uses the image's port", () => {
   const { routes, services } = specOf(translated(fileWith('x-skep: {routes: [a.example.com]}', '')));
   expect(routes[0]?.targets).toEqual([{ guid: 'shop_a', port: 0, weight: 100 }]);
   expect(services[0]?.lrp.expose).toBeUndefined();
 });
 
-test('an internal network lets nothing out and publishes nothing', () => {
+test('an internal network blocks egress and publishes no ports', () => {
   const lrp = lrpOf('ports: ["80:80"]', 'networks: {default: {internal: true}}');
   expect(lrp?.service).toEqual({ name: 'a', aliases: ['shop_a'], egress: [] });
   expect(lrp?.expose).toEqual([{ port: 80, protocol: 'tcp' }]);
@@ -257,7 +257,7 @@ test.each<[string, number[]]>([
   ['volumes: ["./x.conf:/x.conf:ro"]', [14, 15]],
   ['volumes: ["./u.conf:/u.conf:ro"]', [16, 17]],
   ['volumes: ["./config:/config", "./logs:/logs"]', [18]],
-])('%s dials %j', (keys, ports) => {
+])('detects that %s connects to ports %j', (keys, ports) => {
   const disk = {
     'x.conf': fileItem('proxy_pass http://a:14;\nhost: a\nport: 15\n'),
     'u.conf': fileItem(
@@ -283,7 +283,7 @@ describe('data and files', () => {
   };
   const spec = (keys: string, rest = '') => specOf(translated(fileWith(keys, rest), { disk }));
 
-  test('files and read-only folders travel, and keys among them are secret', () => {
+  test('uploads files and read-only directories, and stores keys as secrets', () => {
     const { services, secrets } = spec('volumes: ["./run.sh:/run.sh", "./data:/d:ro", "./tls.pem:/k:ro"]');
     expect(services[0]?.lrp.files).toEqual([
       { name: 'shop_run.sh', path: '/run.sh', mode: '0555' },
@@ -292,17 +292,20 @@ describe('data and files', () => {
     expect(secrets.map(({ kind, name }) => `${kind} ${name}`)).toContain('secret shop_tls.pem');
   });
 
-  test.each(['db_password: x', 'url = redis://:x@db', 'a\n.env\nA=b'])('a file with %j is secret', (text) => {
-    expect(lrpOf('volumes: ["./c:/c:ro"]', '', { disk: { c: fileItem(text) } })?.secrets).toHaveLength(1);
-  });
+  test.each(['db_password: x', 'url = redis://:x@db', 'a\n.env\nA=b'])(
+    'stores a file containing %j as a secret',
+    (text) => {
+      expect(lrpOf('volumes: ["./c:/c:ro"]', '', { disk: { c: fileItem(text) } })?.secrets).toHaveLength(1);
+    },
+  );
 
-  test('${PWD} is the folder of the project', () => {
+  test('${PWD} refers to the project directory', () => {
     expect(
       lrpOf('volumes: ["${PWD}/run.sh:/r"]', '', { disk, shell: { PWD: '/srv/shop' } })?.files,
     ).toHaveLength(1);
   });
 
-  test('a writable folder is one volume for all who mount it or something in it', () => {
+  test('a writable directory becomes one volume shared by all mounts of it or its subpaths', () => {
     const { services, volumes } = spec(
       'volumes: ["./data/up:/up"]',
       '  b: {image: b, volumes: ["./data/:/d:ro", "./data/x.conf:/x"]}',
@@ -315,13 +318,13 @@ describe('data and files', () => {
     ]);
   });
 
-  test('a path that does not exist is an empty folder', () => {
+  test('mounts a missing path as an empty directory', () => {
     const { services, volumes } = spec('volumes: ["./new:/n", "./none:/r:ro"]');
     expect(volumes).toEqual([{ name: 'new.folder' }]);
     expect(services[0]?.lrp.tmpfs).toEqual([{ path: '/r', options: 'ro' }]);
   });
 
-  test('a volume without a name gets one, which volumes_from shares', () => {
+  test('names an anonymous volume, and shares it through volumes_from', () => {
     expect(spec('volumes: [/var/lib/x]').services[0]?.lrp.mounts).toMatchObject([
       { volume: 'a-var-lib-x', each: true },
     ]);
@@ -348,7 +351,7 @@ describe('data and files', () => {
     expect(services[0]?.lrp.mounts).toEqual([{ kind: 'volume', volume: volumes[0]?.name, path: '/v', each }]);
   });
 
-  test('an instance that writes to a folder of its host stays there', () => {
+  test('an instance that writes to a bind mount stays on its host', () => {
     expect(lrpOf('volumes: [/srv/db:/db]')?.placement.sticky).toBe(true);
     expect(lrpOf('volumes: ["/srv/db:/db:ro", /var/run/x.sock:/s]')?.placement.sticky).toBe(false);
   });

@@ -27,7 +27,7 @@ export class Volumes {
   readonly #job: Job;
   readonly #all = new Map<string, { readonly volume: ApplicationVolume; readonly location: Location }>();
   readonly #declared = new Map<string, Declared>();
-  /** The directories that become volumes. None lies inside another. */
+  /** The directories that become volumes. They are never nested. */
   readonly #directories: readonly Directory[];
   readonly #earlier: Earlier;
   readonly backups: { readonly volume: string; readonly settings: BackupExtension }[] = [];
@@ -41,7 +41,7 @@ export class Volumes {
     this.#directories = directoriesOf(job);
   }
 
-  /** A name with a template needs no declaration. One with the name of the service is a volume for each service. */
+  /** A templated name needs no declaration. A service name template creates one volume per service. */
   declared(key: string, { name: service }: Member, location: Location): Declared {
     const { project, top } = this.#job;
     const known = this.#declared.get(key) ?? this.#declared.get(`${key} ${service}`);
@@ -87,14 +87,14 @@ export class Volumes {
     return { name, each: each ?? (isNumbered || undefined), isLocal };
   }
 
-  /** Docker knows a volume by its name, so another key with the same `name` must lead to the same data. */
+  /** Docker identifies a volume by name, so another key with the same `name` must refer to the same data. */
   #ownName(dockerName: string): string {
     const prefix = `${this.#job.project.name}_`;
     const rest = dockerName.slice(prefix.length);
     return dockerName.startsWith(prefix) && /^[a-z\d]/i.test(rest) ? rest : dockerName;
   }
 
-  /** Fills in the name of the stack. Templates for one instance stay. */
+  /** Substitutes the stack name, leaving per-instance templates intact. */
   #withStack(name: string): string {
     const unknown = { guid: '{{', labels: {}, index: 0, instanceGuid: '{{', cellId: '{{', arch: '{{' };
     return name.replace(/\{\{[^{}]*\}\}/g, (template) =>
@@ -132,7 +132,7 @@ export class Volumes {
     return this.#add({ name: own }, location);
   }
 
-  /** The volume that holds this path of the project, and the place in it. Undefined: it travels as it is. */
+  /** Returns the volume and subpath that hold a project path, or undefined if the path is not in a volume. */
   holding(
     path: string,
     location: Location,
@@ -153,7 +153,7 @@ export class Volumes {
     };
   }
 
-  /** The volume that replaces this host path because of `x-skep.bindsAsVolumes`, and the place in it. */
+  /** Returns the volume and subpath that replace a host path under `x-skep.bindsAsVolumes`. */
   replacing(
     path: string,
     location: Location,
@@ -214,7 +214,9 @@ function isInside(path: string, folder: string): boolean {
   return !/^\.\.(\/|$)/.test(rest);
 }
 
-/** What one service writes, all others must see. So a read-only directory around a writable one becomes a volume, too. */
+/**
+ * Services must see each other's writes, so a read-only directory that contains a writable one also becomes a volume.
+ */
 function directoriesOf({ project, members, disk }: Job): Directory[] {
   const mounted = members.flatMap(({ name, service, location }) =>
     (service.volumes ?? []).flatMap((mount, at) => {

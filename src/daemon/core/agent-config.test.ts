@@ -50,11 +50,11 @@ describe('the agent configuration', () => {
       { name: 'a', join: ['fd00::1:7400'] },
       'join.0: must be ADDRESS:PORT, for example 127.0.0.1:7400 or [fd00::1]:7400',
     ],
-  ])('refuses %j', (input, expected) => {
+  ])('rejects %j', (input, expected) => {
     expect(problemsOf(input)).toContain(expected);
   });
 
-  it('keeps addresses of IPv6 in their short form, because they are compared as text', () => {
+  it('normalizes IPv6 addresses, since they are compared as text', () => {
     const given = { name: 'a', address: 'FD00:0::1', join: ['[fd00:0:0::2]:7400', 'host-c:7400'] };
     const checked = checkAgentConfig({ ...given, metricsListen: '[::1]:7409' });
     expect(checked).toMatchObject({
@@ -95,7 +95,7 @@ describe('the agent configuration', () => {
       },
       'etcdTls',
     ],
-  ])('refuses settings that make no sense together: %j', (input, field) => {
+  ])('rejects conflicting settings: %j', (input, field) => {
     expect(problemsOf(input).map((problem) => problem.split(':')[0])).toEqual([field]);
   });
 
@@ -103,7 +103,7 @@ describe('the agent configuration', () => {
     { name: 'a', etcdEndpoints: ['http://127.0.0.1:2379', 'http://localhost:2379', 'http://[::1]:2379'] },
     { name: 'a', etcdEndpoints: ['https://etcd.lan:2379'], etcdTls: { caFile: '/ca.pem' } },
     { name: 'a', insecure: true, etcdEndpoints: ['http://10.0.0.5:2379'] },
-  ])('takes an etcd of the operator’s own: %j', (input) => {
+  ])('accepts an external etcd: %j', (input) => {
     expect(checkAgentConfig(input).ok).toBe(true);
   });
 });

@@ -1,7 +1,6 @@
 /**
- * What an agent is told by its file and flags, checked. The file is YAML; flags win over it. The comment above a field
- * is its description in docs/reference/settings.md. Pure: reading the file and finding line numbers is
- * run/agent-config-file.ts.
+ * The schema and validation of agent settings, which come from a YAML file and overriding flags. Field comments become
+ * the descriptions in docs/reference/settings.md. File I/O is in agent-config-file.ts.
  */
 
 import { z } from 'zod';
@@ -35,7 +34,7 @@ const hostAndPort = z
   )
   .overwrite(shortened);
 
-/** Addresses of IPv6 are compared as text. */
+/** Normalizes IPv6 addresses, since they are compared as text. */
 function shortened(text: string): string {
   const { host, port } = splitPort(text) ?? {};
   return host?.includes(':') && port !== undefined ? withPort(ipAddress(host) ?? host, port) : text;
@@ -286,14 +285,14 @@ export const agentConfigSchema = z.strictObject({
 
 type Settings = z.infer<typeof agentConfigSchema>;
 export interface AgentConfig extends Omit<Settings, 'server'> {
-  /** Whether it is a server now: what the settings say, until the cluster has said otherwise. */
+  /** Whether this host is currently a server. Follows the settings unless the cluster has overridden them. */
   readonly server: boolean;
-  /** As it is set. */
+  /** The configured value of `server`. */
   readonly serverSetting: Settings['server'];
 }
 export type AgentConfigInput = z.input<typeof agentConfigSchema>;
 
-/** One thing that is wrong, and where in the file's structure. */
+/** A validation error and the path of its field. */
 export interface ConfigProblem {
   readonly path: readonly PropertyKey[];
   readonly reason: string;
@@ -331,7 +330,7 @@ function article(word: string): string {
   return /^[aeiou]/.test(word) ? 'an' : 'a';
 }
 
-/** Settings that are each fine and together make no sense. */
+/** Finds settings that are valid individually but conflict with each other. */
 function contradictions(config: AgentConfig): ConfigProblem[] {
   const problems: ConfigProblem[] = [];
   if (!config.server && !config.cell.enabled) {
@@ -346,7 +345,7 @@ function contradictions(config: AgentConfig): ConfigProblem[] {
       reason: 'must list a server when "server" is false, for example [127.0.0.1:7400]',
     });
   }
-  // Without TLS nothing of Skep may be reachable from outside: the API can run anything as root on the host.
+  // Without TLS, Skep must not be reachable from the network, because the API can run anything as root.
   if (config.insecure && !isLoopback(config.address)) {
     problems.push({
       path: ['address'],
@@ -363,7 +362,7 @@ function contradictions(config: AgentConfig): ConfigProblem[] {
   return [...problems, ...outsideEtcdProblems(config), ...meshProblems(config)];
 }
 
-/** Whoever reads or writes the store can do anything on every host: it is spoken to over TLS, or not over a network. */
+/** Store access grants full control of every host, so etcd must use TLS or loopback. */
 function outsideEtcdProblems({ etcdEndpoints, etcdTls, insecure }: AgentConfig): ConfigProblem[] {
   const plain = etcdEndpoints.filter((endpoint) => endpoint.startsWith('http://'));
   const secure = etcdEndpoints.length - plain.length;

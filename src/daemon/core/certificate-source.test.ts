@@ -21,7 +21,7 @@ test.each<Case<CertificateSource>>([
   ['servers', { join: ['a:7400'] }, {}],
   ['itself', {}, {}],
   ['itself', {}, { isFounding: () => true }],
-])('%s: %j %j', (source, more, found) => {
+])('selects source %s for settings %j and disk state %j', (source, more, found) => {
   expect(certificateSource({ ...settings, ...more }, { ...empty, ...found })).toBe(source);
 });
 

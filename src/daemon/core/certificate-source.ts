@@ -7,20 +7,20 @@ export type CertificateSource =
   | 'none'
   /** The host has them already. */
   | 'disk'
-  /** It signs its own, with the CAs in an outside etcd. */
+  /** The host signs its own with the CAs in an external etcd. */
   | 'store'
-  /** It joins, and a server signs them. */
+  /** The host joins a cluster, and a server signs them. */
   | 'servers'
-  /** It founds a cluster, and signs its own with new CAs. */
+  /** The host creates a cluster and signs its own with new CAs. */
   | 'itself';
 
 export interface FoundOnDisk {
   /** The directory for certificates. */
   readonly folder: string;
   readonly hasCertificates: boolean;
-  /** A cluster was being founded here when the agent ended. */
+  /** True if the agent stopped while creating a cluster. */
   isFounding(): boolean;
-  /** There is the data of an etcd, but no directory for certificates. */
+  /** True if etcd data exists without a certificate directory. */
   readonly hasOpenStore: boolean;
 }
 

@@ -26,11 +26,11 @@ test.each([
   [20 * dayMs, { verdict: 'ok', value: 'valid for 20 d' }],
   [7 * dayMs, { verdict: 'warn', value: 'valid for 7 d', remedy: expect.stringContaining('not_renewed') }],
   [-dayMs, { verdict: 'bad', value: 'expired 1 d ago', remedy: expect.stringContaining('host add') }],
-])('a certificate that ends in %s ms', (leftMs, expected) => {
+])('rates a certificate that expires in %s ms', (leftMs, expected) => {
   expect(certificateChecks(ending(leftMs), now)[0]).toMatchObject({ id: 'certificate.api', ...expected });
 });
 
-test('an authority in its last year is to be changed while there is time', () => {
+test('recommends rotating a CA in its last year', () => {
   expect(certificateChecks(ending(300 * dayMs, true), now)[0]).toMatchObject({
     verdict: 'warn',
     remedy: expect.stringContaining('rotate-ca start'),
@@ -38,7 +38,7 @@ test('an authority in its last year is to be changed while there is time', () =>
   expect(certificateChecks(ending(400 * dayMs, true), now)[0]?.verdict).toBe('ok');
 });
 
-test('a certificate of the future shows a wrong clock, another name a wrong host, another address its own', () => {
+test('flags a certificate that is not yet valid, or has the wrong name or address', () => {
   const early = { what: 'etcd', isAuthority: false, notBefore: now + 60_000, notAfter: now + 20 * dayMs };
   const found = certificateChecks(
     facts({ certificates: [early], certifiedName: 'host-b', missingAddress: '10.0.0.9' }),
@@ -49,7 +49,7 @@ test('a certificate of the future shows a wrong clock, another name a wrong host
   for (const check of found) if (check.verdict === 'bad') expect(check.remedy).toBeTruthy();
 });
 
-test('keys that others may read', () => {
+test('flags key files that other users can read', () => {
   const looseFiles = [{ file: '/d/pki/host.json', mode: '0644' }];
   expect(certificateChecks(facts({ looseFiles }), now).at(-1)).toMatchObject({
     verdict: 'bad',
@@ -58,7 +58,7 @@ test('keys that others may read', () => {
   });
 });
 
-test('a change of the authorities is told, and one that was forgotten is a warning', () => {
+test('reports a CA rotation, and warns if it has stalled', () => {
   const trust = {
     v: 1,
     epoch: 2,
@@ -82,6 +82,6 @@ test.each([
   [{ endsAt: now + 2 * dayMs, notBefore: now - 1, renews: false }, 'warn', 'valid for 2 d'],
   [{ endsAt: now - dayMs, notBefore: now - 2 * dayMs, renews: true }, 'bad', 'expired 1 d ago'],
   [{ endsAt: now + dayMs, notBefore: now + 60_000, renews: true }, 'bad', 'clock is behind'],
-] as const)('the certificate of a context: %j', (context, verdict, value) => {
+] as const)("rates a context's certificate: %j", (context, verdict, value) => {
   expect(contextChecks(context, now)).toMatchObject([{ verdict, value: expect.stringContaining(value) }]);
 });

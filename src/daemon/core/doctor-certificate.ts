@@ -1,6 +1,6 @@
 /**
- * What the doctor says about the certificates of a host and of the user. It checks all of them, because each one stops
- * something else when it ends.
+ * The doctor's checks of host and user certificates. Each is checked, because each breaks something different when it
+ * expires.
  */
 
 import { type Check, check } from '../../api/status/doctor-shapes.ts';
@@ -8,7 +8,7 @@ import { spanOf } from '../../base/core/words.ts';
 import { certificateLateMs, type Trust } from '../../model/auth.ts';
 
 const dayMs = 24 * 60 * 60 * 1_000;
-/** A change of the CAs that takes longer was probably forgotten. */
+/** A CA rotation that takes longer than this was probably forgotten. */
 const rotationLateMs = 7 * dayMs;
 
 export interface CertificateFact {
@@ -27,11 +27,11 @@ export interface HostCertificateFacts {
   readonly certifiedName: string | undefined;
   /** The address of this host in its settings, if no certificate contains it. */
   readonly missingAddress: string | undefined;
-  /** Files with a key that others than their owner can read. */
+  /** Key files that are readable by users other than their owner. */
   readonly looseFiles: readonly { readonly file: string; readonly mode: string }[];
 }
 
-/** @param facts undefined: a host without TLS */
+/** @param facts undefined for a host without TLS */
 export function certificateChecks(facts: HostCertificateFacts | undefined, now: number): Check[] {
   if (facts === undefined) return [];
   return [
@@ -59,7 +59,7 @@ function endCheck({ what, isAuthority, notAfter }: CertificateFact, now: number)
   return leftMs < late ? check(id, 'warn', value, isAuthority ? rotate : why) : check(id, 'ok', value);
 }
 
-/** Certificates are valid from five minutes before they are made. One that is not valid yet shows a wrong clock. */
+/** Certificates are backdated by five minutes, so one that is not yet valid indicates a wrong clock. */
 function clockChecks({ certificates }: HostCertificateFacts, now: number): Check[] {
   const early = certificates.filter(({ notBefore }) => notBefore > now);
   const [first] = early;
@@ -92,7 +92,7 @@ function fileCheck({ looseFiles }: HostCertificateFacts): Check {
   return check('certificate.files', 'bad', value, remedy);
 }
 
-/** Whether a change of the CAs is in progress. */
+/** Reports a CA rotation in progress. */
 export function trustChecks(trust: Trust | undefined, now: number): Check[] {
   if (trust === undefined || trust.phase === 'steady') return [];
   const value = `CA rotation has been in phase ${trust.phase} for ${spanOf(now - trust.at)}`;
@@ -107,7 +107,7 @@ export function trustChecks(trust: Trust | undefined, now: number): Check[] {
   ];
 }
 
-/** The certificate of the user who asks, if it comes from a context. */
+/** Checks the caller's certificate, if it comes from a context. */
 export function contextChecks(
   context: { readonly endsAt: number; readonly notBefore: number; readonly renews: boolean } | undefined,
   now: number,

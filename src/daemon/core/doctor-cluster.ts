@@ -1,4 +1,4 @@
-/** What the doctor says about the whole cluster: its list of problems, and the versions and clocks of its hosts. */
+/** The doctor's cluster-wide checks: the problem list, and the hosts' versions and clocks. */
 
 import {
   type CellEngine,
@@ -17,7 +17,7 @@ import { plural } from '../../base/core/text.ts';
 import { uncheckedText } from '../../model/quorum.ts';
 
 export interface ClusterFacts extends ServerFacts {
-  /** Undefined: the server is older, and sends no list. */
+  /** Undefined for older servers, which send no problem list. */
   readonly problems?: readonly Problem[] | undefined;
   readonly servers: readonly (ServerState & { readonly version: string })[];
   readonly cells: readonly (CellEngine & { readonly version: string })[];
@@ -30,7 +30,7 @@ export interface ClusterFacts extends ServerFacts {
   }[];
 }
 
-/** The checks that are always there, with their codes. The first code says the most. */
+/** The checks that are always shown, with their problem codes in priority order. */
 const codesOf = {
   quorum: [
     'quorum.lost',
@@ -72,7 +72,7 @@ export function clusterChecks(facts: ClusterFacts): Check[] {
 
 const shownMax = 3;
 
-/** One check for problems of one code. */
+/** Combines problems with the same code into one check. */
 function printed(id: string, problems: readonly Problem[]): Check[] {
   const [first] = problems;
   if (first === undefined) return [];
@@ -84,7 +84,7 @@ function printed(id: string, problems: readonly Problem[]): Check[] {
   return [check(id, first.severity === 'error' ? 'bad' : 'warn', texts.join('; '), first.hint)];
 }
 
-/** About a member of etcd whose agent has never served. */
+/** Warns about an etcd member whose agent has never run as a server. */
 export const unjoinedCheck = (server: string): Check =>
   check(
     'join',
@@ -93,7 +93,7 @@ export const unjoinedCheck = (server: string): Check =>
     `open the etcd peer port (7402 by default) between this host and the other servers. To cancel the join: skep server rm ${server}`,
   );
 
-/** About servers that have no problem. */
+/** Reports fault tolerance when there are no server problems. */
 function wholeQuorum({ servers }: ClusterFacts): Check {
   const { voters, lost, spare } = votesOf(servers);
   // A server knows the health of the others only when Skep runs their etcd.
@@ -144,7 +144,7 @@ function versions({ servers, cells }: ClusterFacts): Check {
   const onlyCells = cells.filter(
     ({ cellId, version }) => !servers.some((one) => one.server === cellId && one.version === version),
   );
-  // A host that has not finished its join has told no version.
+  // A host that is still joining has not reported a version.
   const all = [...servers, ...onlyCells].flatMap(({ version }) => (version === '' ? [] : version));
   const counts = new Map<string, number>();
   for (const version of all) counts.set(version, (counts.get(version) ?? 0) + 1);

@@ -1,11 +1,11 @@
-/** What the doctor says about a server's etcd member, its backups and its connections to other servers. */
+/** The doctor's checks of a server's etcd member, backups and connections to other servers. */
 
 import { atMost, type Check, check } from '../../api/status/doctor-shapes.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { splitPort } from '../../model/address.ts';
 import { isEndOfLife, missingCorruptionFix, missingStaleReadFix } from '../../model/etcd-version.ts';
 
-/** The same as in store/members.ts, which this column must not import. */
+/** Duplicates the type in store/members.ts, which this layer must not import. */
 export interface StoreMetrics {
   readonly unhealthy: string;
   readonly version: string;
@@ -76,7 +76,7 @@ function versionCheck(version: string, etcdBinary: string | undefined): Check {
   );
 }
 
-/** etcd counts in steps that double: 8 ms, 16 ms, 32 ms. Above one second, the time of an election, nothing works. */
+/** etcd's histogram buckets double: 8 ms, 16 ms, 32 ms. Above the one-second election timeout, nothing works. */
 function fsyncCheck(p99Ms: number | undefined): Check {
   if (p99Ms === undefined) return check('etcd.fsync', 'ok', 'not enough writes yet to measure disk latency');
   const value = `p99 fsync latency is ${p99Ms.toFixed(0)} ms`;

@@ -78,11 +78,11 @@ test.each<[string, Partial<ClusterFacts>, Record<string, string>]>([
   ],
   ['no cell', { cells: [] }, { engines: 'bad' }],
   ['a record nobody reads', { corruptKeys: ['/skep/v1/desired/x'] }, { records: 'bad' }],
-])('cluster, as an older server without a list describes it: %s', (_what, change, wanted) => {
+])('derives cluster checks for an older server without a problem list: %s', (_what, change, wanted) => {
   expect(findings(clusterChecks({ ...well, ...change }))).toEqual(wanted);
 });
 
-test('the checks of the cluster are printed from the list of its server', () => {
+test("derives cluster checks from the server's problem list", () => {
   const problems = [
     {
       code: 'lrp.unhealthy',
@@ -109,7 +109,7 @@ test('the checks of the cluster are printed from the list of its server', () => 
   ]);
 });
 
-test('with an etcd of your own nobody knows the health of other servers, and that is no lost majority', () => {
+test('does not treat unknown server health with an external etcd as lost quorum', () => {
   const servers = [server('a', 'leader'), server('b', 'unknown'), server('c', 'unknown')];
   expect(findings(clusterChecks({ ...well, servers, problems: [] }))).toEqual({});
 });
@@ -148,7 +148,7 @@ test.each([
   );
 });
 
-test('backups: late, none, off, broken', () => {
+test('warns about late, missing, disabled and corrupt backups', () => {
   const hourMs = 3_600_000;
   const facts = { folder: '/b', everyMs: hourMs, newestAt: 10 * hourMs, count: 3, broken: [] };
   expect(findings(backupChecks(facts, 11 * hourMs))).toEqual({});
@@ -160,7 +160,7 @@ test('backups: late, none, off, broken', () => {
   });
 });
 
-test('ports: one line when all answer, one for each that does not, with its port', () => {
+test('summarizes reachable ports in one check, and reports each unreachable one', () => {
   expect(reachChecks([{ what: 'b api', address: '10.0.0.2:7400', problem: '' }])).toEqual([
     { id: 'ports', verdict: 'ok', value: '1 of 1 reachable' },
   ]);

@@ -40,19 +40,19 @@ test.each([
   [5, 3, false],
   [7, 5, true],
   [7, 4, false],
-])('of %i voters %i answer: one may be away for a moment: %s', (all, answering, may) => {
+])('with %i voters and %i responding, a restart is allowed: %s', (all, answering, may) => {
   expect(mayRestart(all, answering)).toBe(may);
 });
 
-describe('what etcd is to refuse', () => {
-  it('is what was revoked, once, never its own, and nothing of hosts that are no servers', () => {
+describe('etcd revocation list', () => {
+  it("adds each revoked server certificate once, except this server's own", () => {
     expect(due({})).toEqual({ more: ['B'], isWaiting: false });
     expect(due({ known: ['B'] })).toEqual({ more: [], isWaiting: false });
     expect(due({ own: 'B' })).toEqual({ more: [], isWaiting: false });
     expect(due({ revoked: [revocation('c')] })).toEqual({ more: [], isWaiting: false });
   });
 
-  it('waits until the server has left, and no longer than ten seconds', () => {
+  it('waits up to ten seconds for a departing server to leave', () => {
     const leaving = { change: change('remove', 'b'), waitsSince: now };
     expect(due(leaving)).toEqual({ more: [], isWaiting: true });
     expect(due({ change: change('remove', 'b') })).toEqual({ more: [], isWaiting: true });
@@ -60,13 +60,13 @@ describe('what etcd is to refuse', () => {
     expect(due({ ...leaving, change: undefined })).toEqual({ more: ['B'], isWaiting: false });
   });
 
-  it('waits as long for a server that was removed, which hears of it from etcd', () => {
+  it('waits just as long for a removed server to learn of its removal from etcd', () => {
     const revoked = [{ ...revocation('b', 'B'), cellUntil: now + 99 }];
     expect(due({ revoked })).toEqual({ more: [], isWaiting: true });
     expect(due({ revoked, waitsSince: now - leavesFirstMs })).toEqual({ more: ['B'], isWaiting: false });
   });
 
-  it('waits for nobody else', () => {
+  it('does not delay other revocations', () => {
     expect(due({ change: change('add', 'b') })).toEqual({ more: ['B'], isWaiting: false });
     const revoked = [revocation('b', 'B'), revocation('c', 'C')];
     expect(due({ revoked, change: change('remove', 'c') })).toEqual({ more: ['B'], isWaiting: true });

@@ -1,13 +1,13 @@
-/** Decides when the key of the secrets is replaced, and who receives which key. */
+/** Decides when the secrets encryption key is rotated, and which servers receive which keys. */
 import type { Trust } from '../../model/auth.ts';
 import type { Keyring, Recipient } from '../../model/keyring.ts';
 
-/** All servers by name. Undefined: the server has not published a public key. */
+/** All servers by name. The value is undefined if the server has not published a public key. */
 export type Recipients = ReadonlyMap<string, Recipient | undefined>;
 
 /**
- * The epoch that the private key of a server should have. It changes only when the old CAs are gone. Until
- * then, a thief of the old CAs could get the new key too.
+ * The epoch that a server's private key should have. It advances only once the old CAs are retired, since an attacker
+ * holding them could otherwise get the new key too.
  */
 export function wantedEpoch(trust: Trust | undefined, has: number | undefined): number {
   const isChanging = trust?.phase === 'spread' || trust?.phase === 'reissue';
@@ -17,8 +17,7 @@ export function wantedEpoch(trust: Trust | undefined, has: number | undefined): 
 }
 
 /**
- * The newest epoch whose key a majority of the servers can receive. Such a key survives whatever the store survives.
- * Undefined: there is none.
+ * Returns the newest epoch whose key a quorum of servers can receive, if any. Such a key is as durable as the store.
  */
 export function majorityEpoch(servers: Recipients): number | undefined {
   const epochs = [...servers.values()].flatMap((one) => one?.epoch ?? []).sort((a, b) => b - a);
@@ -26,8 +25,8 @@ export function majorityEpoch(servers: Recipients): number | undefined {
 }
 
 /**
- * Wraps each key that this server holds for those who should have it, and for nobody else. A private key of an older
- * epoch may be stolen, so it gets no newer key.
+ * Wraps each key that this server holds for its authorized recipients only. A private key from an older epoch may be
+ * compromised, so it gets no newer keys.
  */
 export function shared(
   ring: Keyring,

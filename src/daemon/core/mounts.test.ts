@@ -14,8 +14,12 @@ test.each([
   ['/var/lib/skep', false, true],
   ['/var/library', true, false],
   ['/var/lib/my data/x', false, false],
-])('%s: the nearest mount counts, and the last one there', (path, isReadOnly, isDiskReadOnly) => {
-  expect(mountOf(table, path)).toEqual({ isReadOnly, isDiskReadOnly });
-});
+])(
+  '%s: uses the deepest mount, and the last of those at the same path',
+  (path, isReadOnly, isDiskReadOnly) => {
+    expect(mountOf(table, path)).toEqual({ isReadOnly, isDiskReadOnly });
+  },
+);
 
-test('another text says nothing', () => expect(mountOf('no such file', '/etc')).toBeUndefined());
+test('returns undefined for text that is not mountinfo', () =>
+  expect(mountOf('no such file', '/etc')).toBeUndefined());

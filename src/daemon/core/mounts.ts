@@ -1,15 +1,15 @@
 /** Reads from /proc/self/mountinfo whether a directory is read-only; see proc_pid_mountinfo(5). */
 
 export interface MountState {
-  /** For this process. */
+  /** Whether this process's mount is read-only. */
   readonly isReadOnly: boolean;
-  /** For everybody. */
+  /** Whether the file system itself is read-only. */
   readonly isDiskReadOnly: boolean;
 }
 
 /**
- * Undefined when the text is something else.
- * @param path without links
+ * Returns undefined if the text is not valid mountinfo.
+ * @param path must have its symlinks resolved
  */
 export function mountOf(mountinfo: string, path: string): MountState | undefined {
   let found: { readonly place: string; readonly state: MountState } | undefined;

@@ -1,7 +1,7 @@
-/** Which settings a running agent takes when it reads its file again. */
+/** Determines which settings a running agent can apply on reload. */
 import type { AgentConfig } from './agent-config.ts';
 
-/** What containers may do, and how long their logs stay. A cell reads these each time that it needs them. */
+/** Permission and log retention settings. The cell reads these on each use. */
 const reloadable = [
   'allowPrivileged',
   'allowDockerRights',
@@ -24,7 +24,7 @@ export const reloadableOf = ({ cell }: AgentConfig): Reloadable =>
   Object.fromEntries(reloadable.map((name) => [name, cell[name]])) as Reloadable;
 
 export interface Reload {
-  /** The settings that are in force afterwards. */
+  /** The settings in effect after the reload. */
   readonly config: AgentConfig;
   /** Names such as `cell.allowFolders`. */
   readonly changed: string[];
@@ -41,7 +41,10 @@ function differing(a: AgentConfig, b: AgentConfig): string[] {
   return [...new Set([...old.keys(), ...fresh.keys()])].filter((name) => old.get(name) !== fresh.get(name));
 }
 
-/** The cluster decides whether `server: auto` is a server now. The token counts only until the host has joined. */
+/**
+ * Omits the runtime server role, which the cluster decides for `server: auto`, and the token, which is only used to
+ * join.
+ */
 function settingsOf({ cell, serverSetting, tokenFile: _token, ...rest }: AgentConfig): Map<string, string> {
   const all = [
     ...Object.entries({ ...rest, server: serverSetting }),

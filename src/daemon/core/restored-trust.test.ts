@@ -16,7 +16,7 @@ test.each([
   ['has finished', reissue, 'new'],
   ['was aborted', spread, 'old'],
   ['was aborted', reissue, 'old'],
-])('a rotation that %s since the backup stays so: case %#', (_how, backup, kept) => {
+])('keeps the outcome of a rotation that %s since the backup: case %#', (_how, backup, kept) => {
   const { authorities, trust, note } = restoredTrust(backup, host(4, `<${kept}>\n`), 9);
   expect(authorities).toEqual({ ...before, ...pair(kept), trust: 4 });
   expect([trust?.phase, trust?.epoch, note]).toEqual(['steady', 4, undefined]);
@@ -30,6 +30,6 @@ test.each([
   ['a host that had not heard of the rotation', spread, host(0, '<old>'), 'open'],
   ['a new host', reissue, undefined, 'open'],
   ['a host in another cluster', reissue, host(7, '<far>', 'd'), 'open'],
-])('with %s, the CAs of the backup count', (_name, backup, known, note) => {
+])("with %s, uses the backup's CAs", (_name, backup, known, note) => {
   expect(restoredTrust(backup, known, 9)).toEqual({ authorities: backup, note });
 });

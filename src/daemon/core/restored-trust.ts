@@ -1,7 +1,9 @@
-/** Decides which CAs a restored cluster has. The hosts do not go back with the store, so the CAs must not either. */
+/**
+ * Decides which CAs a restored cluster uses. Hosts are not rolled back with the store, so the CAs must not be either.
+ */
 import type { CaKeys, CaSet, Trust } from '../../model/auth.ts';
 
-/** What the restoring host has in its own files. */
+/** The trust state in the restoring host's own files. */
 export interface HostTrust {
   readonly clusterId: string;
   readonly epoch: number;

@@ -30,7 +30,7 @@ test.each([
   else expect(check).toThrow(why);
 });
 
-test('the record of a restore says until when unknown containers run', () => {
+test('the restore record sets how long unknown containers keep running', () => {
   const at = Date.UTC(2026, 10, 21, 22, 40);
   expect(restoredRecord('backup', { asOf: 5, revision: 7 }, at)).toEqual({
     v: 1,
@@ -43,7 +43,7 @@ test('the record of a restore says until when unknown containers run', () => {
   expect(stampOf(at)).toBe('2026-11-21T224000Z');
 });
 
-test('the only server left drops the others, waits for the cells, and fails tasks that may have run', () => {
+test('recovery drops the other servers, waits for the cells and fails tasks that may have run', () => {
   const raw = Object.fromEntries(
     ['server/h1', 'server/h2', 'stray/cell/old'].map((key) => [root + key, '{}']),
   );

@@ -1,4 +1,4 @@
-/** Decisions of `skep backup restore` and `skep server recover`: what is refused, and what the new store holds. */
+/** Validation and store changes for `skep backup restore` and `skep server recover`. */
 import { SkepError } from '../../base/core/errors.ts';
 import { andMore } from '../../base/core/text.ts';
 import { keepUnknownMs, type Restored } from '../../model/restored.ts';
@@ -23,8 +23,8 @@ export interface RestoreOptions {
 }
 
 /**
- * Throws when the backup must not be restored on this host.
- * @param known the cluster of this host; undefined when it was in none
+ * Throws if the backup must not be restored on this host.
+ * @param known this host's cluster ID, if it has one
  */
 export function checkBackup(
   { path, header, corrupt }: BackupFacts,
@@ -60,7 +60,7 @@ export function restoredRecord(
   return { v: 1, from, at, asOf, revision, keepUntil: at + keepUnknownMs };
 }
 
-/** The time in the name of a directory: `2026-11-21T224000Z`. */
+/** Formats a time for a directory name, such as `2026-11-21T224000Z`. */
 export const stampOf = (at: number): string =>
   `${new Date(at).toISOString().slice(0, 19).replaceAll(':', '')}Z`;
 
@@ -73,9 +73,9 @@ export interface RecoveryPlan {
 }
 
 /**
- * What changes in the store of the only server that is left. The lost servers go, and all cells until they report
- * again. The store counts as restored, so that every cell believes it, even if it lacks the last changes of the others.
- * @param revision of the store
+ * Plans the store changes on the sole surviving server. Lost servers are removed, as are all cells until they register
+ * again. The store is marked as restored, so cells accept it even if it lacks the latest changes.
+ * @param revision the store's revision
  */
 export function recoveryPlan(
   records: readonly Put[],
@@ -94,13 +94,13 @@ export function recoveryPlan(
   return { puts, deletes, dropped: old.servers.filter((name) => name !== server) };
 }
 
-/** Records of who was alive, and of earlier restores. */
+/** True for liveness records and leftovers from earlier restores. */
 function isOver(key: string): boolean {
   const kind = parseKey(key)?.kind;
   return kind === 'server' || kind === 'presence' || kind === 'strays' || kind === 'strayEnd';
 }
 
-/** The lost servers may have carried them out. */
+/** Stops pending operations, which the lost servers may already have carried out. */
 function stoppedOrders(records: readonly Put[], at: number): Put[] {
   return records.flatMap(({ key, value }) => {
     const now = restoredValue(key, value, at);

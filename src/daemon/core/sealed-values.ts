@@ -1,4 +1,4 @@
-/** Which encrypted values can be opened, and what the doctor says about their key. */
+/** Determines which encrypted values can be decrypted, and runs the doctor's checks of the encryption key. */
 import { type Check, check } from '../../api/status/doctor-shapes.ts';
 import { someOf } from '../../base/core/text.ts';
 import { hasNewestKey, type Keyring } from '../../model/keyring.ts';
@@ -7,17 +7,17 @@ import type { Recipients } from './keyring.ts';
 
 export interface SealedValue {
   readonly key: string;
-  /** Of the key that encrypted it. */
+  /** The ID of the key that encrypted the value. */
   readonly keyId: string | undefined;
 }
 
-/** `name` is such as `secret db` or `login example.com`. */
+/** Parses a store key into a version and a name such as `secret db` or `login example.com`. */
 export function sealedName(key: string): { readonly name: string; readonly version: number } {
   const [kind, name, version = 0] = key.slice(sealedPrefix.length).split('/');
   return { name: `${kind} ${name?.replaceAll('%2F', '/')}`, version: Number(version) };
 }
 
-/** The names whose newest version none of these keys opens. So a value that was set again is not among them. */
+/** Returns the names whose latest version none of these keys can decrypt. Older versions are ignored. */
 export function closedNames(values: readonly SealedValue[], keys: { has(id: string): boolean }): string[] {
   const named = values.map(({ key, keyId = '' }) => ({ ...sealedName(key), keyId }));
   const newest = new Map(named.sort((a, b) => a.version - b.version).map(({ name, keyId }) => [name, keyId]));
@@ -34,7 +34,7 @@ interface KeyFacts {
   readonly server: string;
   readonly ring: Keyring;
   readonly servers: Recipients;
-  /** What this server cannot open. */
+  /** The values that this server cannot decrypt. */
   readonly closed: readonly string[];
 }
 

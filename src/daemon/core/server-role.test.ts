@@ -41,12 +41,12 @@ test.each<readonly [string, Partial<Settings>, Partial<HostFacts>, string | RegE
   else expect(said).toBe(why);
 });
 
-test('asks for an installed program by the name in the settings', () => {
+test('checks for the etcd binary named in the settings', () => {
   const isInstalled = (program: string): boolean => program === '/opt/etcd';
   expect(whyNoServer({ ...settings, etcdBinary: '/opt/etcd' }, { ...host, isInstalled })).toBeUndefined();
 });
 
-test('a restart shortens the time to become a server, but leaves half a minute', () => {
+test('the promotion deadline carries over a restart, with at least 30 seconds left', () => {
   const whole = defaults.serverStartDeadlineMs;
   expect(trialLeftMs(1_000, 1_000)).toBe(whole);
   expect(trialLeftMs(1_000, 1_000 + whole - 40_000)).toBe(40_000);
@@ -54,7 +54,7 @@ test('a restart shortens the time to become a server, but leaves half a minute',
   expect(trialLeftMs(9_000, 1_000)).toBe(whole);
 });
 
-test('only a refusal says that this host was removed', () => {
+test('treats only an Unauthorized response as proof of removal', () => {
   const away = new SkepError('Unavailable', 'nobody answers');
   const refused = new SkepError('Unauthorized', 'b is no longer a server');
   expect(whyRemoved([], 2)).toBeUndefined();

@@ -4,13 +4,13 @@ import { isLoopback, splitPort } from '../../model/address.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { AgentConfig } from './agent-config.ts';
 
-/** Free space that a server needs in its data directory, in bytes: the quota of etcd. */
+/** Free bytes that a server needs in its data directory, to cover the etcd quota. */
 const diskBytesMin = 2 * 2 ** 30;
 
-/** What is known about this host. Each is asked only when it matters. */
+/** Host properties, evaluated lazily. */
 export interface HostFacts {
   isInstalled(program: string): boolean;
-  /** The servers that the cluster has told this host. */
+  /** The server addresses that this host has learned from the cluster. */
   servers(): readonly string[];
   /** Free bytes in the data directory. */
   freeBytes(): number;
@@ -40,8 +40,8 @@ export function whyNoServer(settings: RoleSettings, host: HostFacts): string | u
 const trialLeastMs = 30_000;
 
 /**
- * How long this host still has to become a server.
- * @param since when it was asked
+ * Returns the time left for this host to become a server.
+ * @param since when the promotion was requested
  */
 export function trialLeftMs(since: number, now: number): number {
   const { serverStartDeadlineMs } = defaults;
@@ -49,9 +49,9 @@ export function trialLeftMs(since: number, now: number): number {
 }
 
 /**
- * Reads what the other servers said when this host asked who it is. They refuse this only to a host that is no longer a
- * server. Returns the reason then, and undefined when it is still one. Throws the first error when nobody has answered.
- * @param asked how many servers were asked
+ * Interprets the errors from `whoAmI` calls, which the other servers deny only to a removed server. Returns the reason
+ * if this host was removed, and otherwise undefined. Throws the first error if no server responded.
+ * @param asked how many servers were called
  */
 export function whyRemoved(errors: readonly unknown[], asked: number): string | undefined {
   const removed = errors.find((one) => one instanceof SkepError && one.code === 'Unauthorized');

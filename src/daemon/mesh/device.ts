@@ -1,4 +1,4 @@
-/** The WireGuard interface of this host, and what else the mesh asks of its kernel. */
+/** This host's WireGuard interface, and the other kernel operations that the mesh needs. */
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -12,13 +12,13 @@ import { scriptPath } from '../script-path.ts';
 import { type DeviceState, parseDevice, probePort } from './core/texts.ts';
 
 export interface MeshDevice {
-  /** Sets up whatever is missing, from the files. An interface that is there keeps its sessions. */
+  /** Creates whatever is missing from the saved files. An existing interface keeps its sessions. */
   raise(): Promise<void>;
   /** Loads the key from its file, and these peers. */
   loadPeers(text: string): Promise<void>;
-  /** Undefined: the interface, its addresses or its rules are missing. */
+  /** Returns undefined if the interface, its addresses or its rules are missing. */
   read(): Promise<DeviceState | undefined>;
-  /** The round trip to the kernel at this address. Undefined: no answer in time. */
+  /** Measures the round-trip time to an address. Returns undefined on timeout. */
   probe(address: string): Promise<number | undefined>;
   /** The addresses of this host in its own networks. */
   localAddresses(): string[];
@@ -28,7 +28,7 @@ const unit = 'skep-mesh.service';
 
 export function meshDevice(folder: string): MeshDevice {
   const script = (verb: string, input?: string) => run('sh', [scriptPath('mesh.sh'), folder, verb], input);
-  // The unit of the agent may neither change the kernel's settings nor open /dev/net/tun.
+  // The agent's unit can neither change kernel settings nor open /dev/net/tun.
   const hasUnit = existsSync('/run/systemd/system') && existsSync(`/etc/systemd/system/${unit}`);
   return {
     async raise() {
@@ -56,7 +56,9 @@ export async function hostRoutes(): Promise<string[]> {
   return [...new Set(foreign.flatMap(({ dst }) => networkRange(dst) ?? []))].slice(0, routesMax);
 }
 
-/** Of the route that refuses the range while the interface is missing. packaging/mesh.sh has it too. */
+/**
+ * The metric of the route that rejects mesh traffic while the interface is missing. Also defined in packaging/mesh.sh.
+ */
 const fallbackMetric = 7403;
 const probeDeadlineMs = 1_900;
 const runDeadlineMs = 30_000;
@@ -70,7 +72,7 @@ function probe(host: string): Promise<number | undefined> {
       resolve(hasAnswered ? performance.now() - began : undefined);
     };
     socket.once('connect', () => end(true));
-    // After a stall of this process, timers run first, although the answer may be there.
+    // After a stall, timers run before a response that has already arrived is read.
     socket.once('timeout', () => setImmediate(() => end(false)));
     socket.on('error', (error) => end(errnoOf(error) === 'ECONNREFUSED'));
   });

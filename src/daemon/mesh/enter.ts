@@ -1,4 +1,4 @@
-/** How a host gets its place in the mesh: it founds the mesh, joins it, or restores its cluster. */
+/** Assigns this host its mesh address when it creates, joins or restores a cluster. */
 import { checkRange, type MeshJoinRequest, wayToMove } from '../../api/mesh/mesh-joining.ts';
 import type { MeshList } from '../../api/mesh/mesh-list.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -15,7 +15,7 @@ import { MeshFiles } from './files.ts';
 export const ownEndpoint = ({ mesh }: AgentConfig): string | undefined =>
   mesh?.endpoint === undefined ? undefined : endpointOf(mesh.endpoint, mesh.port);
 
-/** Throws when the settings and the data directory disagree about the mesh. Gives a founder its place. */
+/** Assigns the first host its mesh address. Throws if the settings and the data directory disagree about the mesh. */
 export async function prepareMesh(config: AgentConfig): Promise<void> {
   const { mesh, name, dataDir } = config;
   const files = new MeshFiles(dataDir);
@@ -59,24 +59,24 @@ const meshStays = (name: string): SkepError =>
     },
   );
 
-/** What a joining host asks for. Undefined: it is not set up for a mesh. */
+/** Builds the mesh part of a join request. Returns undefined if no mesh is configured. */
 export async function meshJoinRequest(config: AgentConfig): Promise<MeshJoinRequest | undefined> {
   if (config.mesh === undefined) return undefined;
   const publicKey = new MeshFiles(config.dataDir).publicKey();
   return { publicKey, endpoint: ownEndpoint(config), routes: await hostRoutes() };
 }
 
-/** Keeps the answer to a join. */
+/** Saves the mesh details from a join response. */
 export function joinedMesh({ name, dataDir }: AgentConfig, list: MeshList | undefined): void {
   const own = list?.hosts.find((host) => host.name === name);
   if (list === undefined || own === undefined)
     throw new SkepError('Unavailable', `${name} is missing from the server's list of mesh peers`);
   new MeshFiles(dataDir).enter(own, list);
-  // A host that joins again has noted an outer address. With both, it would open two links to one server.
+  // A rejoining host has saved an external server address. Replace it, or the host would open two links to that server.
   if (readServers(dataDir).length > 0) writeServers(dataDir, serversIn(list, name));
 }
 
-/** The settings of a host that has its place. It reaches the servers through the tunnel, whatever `join` names. */
+/** Returns the settings with mesh addresses applied. Servers are reached through the tunnel, regardless of `join`. */
 export function inMesh(config: AgentConfig): AgentConfig {
   const files = new MeshFiles(config.dataDir);
   const address = config.mesh && files.place()?.address;
@@ -94,7 +94,10 @@ export const serversIn = ({ hosts, servers }: MeshList, own: string): string[] =
     return host === undefined || name === own ? [] : [withPort(host.address, port)];
   });
 
-/** Where a server may answer outside the tunnel: any host with an endpoint may have become one. Empty without a mesh. */
+/**
+ * Returns candidate API addresses outside the tunnel, since any host with an endpoint may now be a server. Empty
+ * without a mesh.
+ */
 export function outerApis({ dataDir, name, ports }: AgentConfig): string[] {
   const { hosts, servers } = new MeshFiles(dataDir).memory().list;
   return hosts.flatMap((host) => {
@@ -126,14 +129,14 @@ export function checkRestoredMesh({ mesh }: AgentConfig, hosts: readonly MeshHos
 
 interface RestoredPlace {
   readonly address: string;
-  /** Writes the place, and raises the interface. */
+  /** Saves the address and brings up the interface. */
   enter(): Promise<void>;
 }
 
 /**
- * Chooses the place of this host in the mesh of a backup, and changes nothing yet. Undefined without a mesh. The
- * private keys are in no backup. So on a new machine the agent registers its own key when it starts.
- * @param clusterId of the backup
+ * Chooses this host's address in a backup's mesh without changing anything. Returns undefined without a mesh. Backups
+ * contain no WireGuard private keys, so a new machine registers its own at startup.
+ * @param clusterId the backup's cluster ID
  */
 export async function restoredPlace(
   config: AgentConfig,
@@ -165,7 +168,10 @@ export async function restoredPlace(
   };
 }
 
-/** Where the API listens. In a mesh that is outside the tunnel too: hosts join there, and ask there when they are cut off. */
+/**
+ * Returns the API's listen address. With a mesh it also listens outside the tunnel, for hosts that are joining or cut
+ * off.
+ */
 export function apiHostOf(config: AgentConfig): string {
   if (config.mesh === undefined) return config.address;
   return ownEndpoint(config)?.startsWith('[') ? '::' : '0.0.0.0';

@@ -1,6 +1,6 @@
 /**
- * What a host keeps of the mesh. `pki/` has its private key and its address. `mesh/` has what the servers last said,
- * and the files from which packaging/mesh.sh sets up the interface without the agent.
+ * A host's mesh files. `pki/` holds its private key and address. `mesh/` holds the last peer list, and the files that
+ * packaging/mesh.sh uses to set up the interface without the agent.
  */
 import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
@@ -25,7 +25,7 @@ const memorySchema = z.object({
 });
 export type MeshMemory = z.infer<typeof memorySchema>;
 
-/** What stands before the 32 bytes of an X25519 key in PKCS #8. */
+/** The PKCS #8 prefix of a 32-byte X25519 key. */
 const keyPrefix = Buffer.from('302e020100300506032b656e04220420', 'hex');
 
 export class MeshFiles {
@@ -42,7 +42,7 @@ export class MeshFiles {
     this.#nextKey = join(dataDir, 'pki/mesh-next.key');
   }
 
-  /** Undefined: this host is in no mesh. */
+  /** Returns undefined if this host is not in a mesh. */
   place(): MeshPlace | undefined {
     if (!existsSync(this.#place)) return undefined;
     const place = read(this.#place, placeSchema);
@@ -52,19 +52,19 @@ export class MeshFiles {
     });
   }
 
-  /** A host takes its place in a mesh, and forgets the paths of any other. */
+  /** Saves this host's mesh address and peer list, discarding any paths from a previous mesh. */
   enter({ address, range }: MeshPlace, list: MeshMemory['list']): void {
     writeSync(join(this.folder, 'memory.json'), JSON.stringify({ list, paths: {} }));
     writeSync(this.#place, `${JSON.stringify({ address, range })}\n`);
   }
 
-  /** Servers can tell it again, so a damaged file counts as missing. */
+  /** A corrupt file is treated as missing, since the servers can resend the list. */
   memory(): MeshMemory {
     const empty = { list: { epoch: 0, revision: 0, hosts: [], servers: [] }, paths: {} };
     return read(join(this.folder, 'memory.json'), memorySchema) ?? empty;
   }
 
-  /** The revision grows with every write in the cluster, and alone is no reason to write. */
+  /** Skips the write if only the revision changed, which happens on every cluster write. */
   async remember({ list, paths }: MeshMemory): Promise<void> {
     const gist = JSON.stringify([{ ...list, revision: 0 }, paths]);
     if (gist === this.#remembered) return;
@@ -81,12 +81,12 @@ export class MeshFiles {
     return true;
   }
 
-  /** Makes a key if there is none that can be read. The servers then learn it as they learn any new key. */
+  /** Generates a key if none can be read. It is then registered like any other new key. */
   publicKey(): string {
     return publicKeyIn(this.#key) ?? makeKey(this.#key);
   }
 
-  /** The key that waits until the servers have it. */
+  /** The pending key, which is activated once the servers have it. */
   nextKey(): string | undefined {
     return publicKeyIn(this.#nextKey);
   }

@@ -1,6 +1,6 @@
 /**
- * Keeps the interface of this host as the list and the probes say. The interface works without it: it only brings
- * changes, and saves them for the next boot.
+ * Updates this host's mesh interface from the peer list and probe results, and saves the state for the next boot. The
+ * interface keeps working without it.
  */
 
 import { isOlderList, type MeshList, meshListSchema } from '../../api/mesh/mesh-list.ts';
@@ -28,7 +28,7 @@ export interface KeeperOptions
 const probeEveryMs = 2_000;
 const lookEveryMs = 10_000;
 const retryMs = 2_000;
-/** A new host has then tried the direct path and a relay. */
+/** Long enough for a new host to try both the direct path and a relay. */
 const cutOffAfterMs = 20_000;
 
 export class MeshKeeper {
@@ -42,7 +42,7 @@ export class MeshKeeper {
   readonly #troubles = new Map<'interface' | 'record', string>();
   readonly #listeners = new Set<(list: MeshList) => void>();
   #list: MeshList;
-  /** Only the list of a running server is worth an answer. A saved one may be long out of date. */
+  /** True once a server has sent the list. Registration waits for that, since the saved list may be stale. */
   #isListed = false;
   #driver: DeviceState['driver'] | undefined;
   #isDue = false;
@@ -70,7 +70,7 @@ export class MeshKeeper {
     });
   }
 
-  /** Raises the interface, or adopts the one that is there. Throws when it cannot. */
+  /** Brings up the interface or adopts an existing one. Throws on failure. */
   async begin(): Promise<void> {
     const { config, place, device } = this.#options;
     const isNew = await describeInterface(config, place);
@@ -153,7 +153,7 @@ export class MeshKeeper {
     const peers = this.#peers.choose(others, this.#servers.sights(), found, clock.monotonic());
     const text = peersText(port, peers);
     this.#driver = found?.driver;
-    // Before the disk is asked: a full or slow one must not keep a revoked host in.
+    // Apply before saving, so a full or slow disk cannot keep a revoked host connected.
     if (found !== undefined && !isInForce(found, { publicKey, port, peers })) await device.loadPeers(text);
     await files.put('peers.conf', text);
     await files.remember({ list, paths: this.#peers.memory });
@@ -175,7 +175,7 @@ export class MeshKeeper {
     }
   }
 
-  /** A new key stays beside the old one until the list has it, so a crash at any moment leaves one that works. */
+  /** Keeps both the old and new keys until the list has the new one, so a crash always leaves a working key. */
   async #register(): Promise<void> {
     if (!this.#isListed) return;
     const { config, place } = this.#options;
@@ -204,7 +204,7 @@ export class MeshKeeper {
     }
   }
 
-  /** Says so when servers answer only outside the tunnel. install.sh looks for this line. */
+  /** Logs a warning if the servers are reachable only outside the tunnel. install.sh looks for this line. */
   #noteCutOff(): void {
     const { clock, log } = this.#options;
     const { hosts, servers } = this.#list;

@@ -1,11 +1,11 @@
-/** The address at which people outside the mesh reach the ports of this host. */
+/** The address at which clients outside the mesh reach this host's ports. */
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { splitPort } from '../../model/address.ts';
 import { isIpv4 } from '../../model/ip.ts';
 import type { AgentConfig } from '../core/agent-config.ts';
 
-/** Undefined without a mesh. Published ports answer only at IPv4 addresses, so an IPv6 endpoint does not count. */
+/** Returns undefined without a mesh. An IPv6 endpoint is ignored, because published ports are IPv4-only. */
 export function outerAddressOf({ mesh, address }: AgentConfig): string | undefined {
   if (mesh === undefined) return undefined;
   const { endpoint = '' } = mesh;

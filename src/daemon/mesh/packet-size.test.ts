@@ -14,7 +14,7 @@ test.each([
   expect(largestOf(echoes)).toBe(bytes);
 });
 
-test('two agents measure each other, and find a peer behind a narrow line', async () => {
+test('two agents measure each other, and detect a peer behind a low-MTU link', async () => {
   const narrow = createSocket('udp4').bind(0, '127.0.0.3');
   await once(narrow, 'listening');
   narrow.on('message', (data, from) => {

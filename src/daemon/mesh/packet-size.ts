@@ -1,16 +1,16 @@
 /**
- * Finds lines that drop large packets without a word: pings and handshakes pass there, and transfers hang. Each agent
- * sends datagrams through the tunnel, and the agent at the other end sends them back.
+ * Detects links that silently drop large packets, where pings and handshakes succeed but transfers hang. Each agent
+ * sends datagrams through the tunnel, and the peer's agent echoes them.
  */
 import { createSocket, type Socket } from 'node:dgram';
 import { type Clock, pause } from '../../base/clock.ts';
 import { meshMtu } from '../../model/mesh.ts';
 
-/** The kernel answers TCP at the same number: see `alivePort`. */
+/** A UDP port. TCP liveness probes use the same number; see `alivePort`. */
 const echoPort = 7454;
 const headerBytes = 28;
 const [question, answer] = [0x3f, 0x21];
-/** WireGuard pads to 16 bytes. Every line carries the last size. */
+/** Sizes to try. WireGuard pads to 16 bytes, and every link supports the smallest size. */
 const ladder = [...Array.from({ length: 12 }, (_, step) => meshMtu - 16 * step), 1_000, 800, 576];
 const rounds = 8;
 const roundMs = 400;
@@ -26,7 +26,7 @@ interface Peer {
 }
 
 export interface PacketSizeOptions {
-  /** Of this host in the mesh. */
+  /** This host's mesh address. */
   readonly address: string;
   readonly port?: number;
   readonly clock: Clock;
@@ -43,7 +43,10 @@ export class PacketSizes {
     options.signal.addEventListener('abort', () => this.#close(), { once: true });
   }
 
-  /** The last result. Begins a measurement when one is due. Undefined: none has ended, or the peer's agent is down. */
+  /**
+   * Returns the last result, and starts a measurement if one is due. Undefined if none has finished or the peer's agent
+   * is down.
+   */
   of(address: string, way = ''): number | undefined {
     const known = this.#peers.get(address);
     const peer = known?.way === way ? known : { way, bytes: undefined, dueAt: 0, echoes: [] };
@@ -64,7 +67,7 @@ export class PacketSizes {
     peer.dueAt = clock.monotonic() + (peer.bytes === meshMtu ? againMs : soonMs);
   }
 
-  /** The address may come after the agent. Then the next measurement binds again. */
+  /** If the address is not up yet, binding fails and is retried by the next measurement. */
   #open(): Socket {
     if (this.#socket !== undefined) return this.#socket;
     const { address, port } = this.#options;
@@ -87,7 +90,9 @@ export class PacketSizes {
   }
 }
 
-/** A line that loses packets of all sizes is not narrow. So a smaller size counts only if it has nearly always passed. */
+/**
+ * Reports a smaller size only if it nearly always got through, so general packet loss is not mistaken for a low MTU.
+ */
 export function largestOf(echoes: readonly number[]): number | undefined {
   if (echoes.includes(meshMtu)) return meshMtu;
   const largest = Math.max(...echoes);

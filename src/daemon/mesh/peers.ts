@@ -1,4 +1,4 @@
-/** What this host knows of its paths to the others: it probes them, and chooses relays and endpoints. */
+/** Probes this host's paths to its peers, and chooses relays and endpoints. */
 import type { PeerView } from '../../api/mesh/mesh-list.ts';
 import type { PeerReport } from '../../api/mesh/mesh-report.ts';
 import type { Log } from '../../base/log.ts';
@@ -32,7 +32,7 @@ export class MeshPeers {
     this.#log = log;
   }
 
-  /** Of the path that is in use. */
+  /** Returns the health of the current path to a peer. */
   healthOf(name: string): Health {
     return this.#paths.get(name)?.used.health ?? 'unknown';
   }
@@ -42,7 +42,7 @@ export class MeshPeers {
     const probing = [...this.#paths.values()].flatMap((path) => {
       const { host, via, used } = path;
       const main = probe(host.address);
-      // While the direct path is in use and works, one probe tells both.
+      // While the direct path is in use and healthy, one probe covers both.
       const isSame = via === undefined && used.health === 'works' && used.failures === 0;
       const twin = isSame ? main : probe(twinAddress(host.range, host.address));
       const note = (which: 'used' | 'direct', roundTripMs: number | undefined): void => {
@@ -99,7 +99,7 @@ export class MeshPeers {
         used: unprobed,
         direct: unprobed,
       };
-      // By the key from before, so that a peer behind NAT keeps its endpoint with a new key.
+      // Look up by the previous key, so a peer behind NAT keeps its endpoint after a key rotation.
       const found = device?.peers.get(path.host.publicKey);
       const hasMoved = host.endpoint !== path.host.endpoint && path.direct.health !== 'works';
       path.endpoint = (hasMoved ? host.endpoint : undefined) ?? found?.endpoint ?? path.endpoint;
@@ -107,7 +107,7 @@ export class MeshPeers {
     }
   }
 
-  /** What to remember over a restart. */
+  /** The state to persist across restarts. */
   get memory(): MeshMemory['paths'] {
     return Object.fromEntries([...this.#paths].map(([name, { via, endpoint }]) => [name, { via, endpoint }]));
   }

@@ -1,6 +1,6 @@
 /**
- * This host's talk with the servers about the mesh. It keeps one question open with each. It asks through the tunnel,
- * and at the server's outer address while the tunnel does not work. So a list of any age can be replaced.
+ * Syncs mesh state through one long poll per server. It uses the tunnel, or the server's external address if the tunnel
+ * is down, so even a very stale peer list can be replaced.
  */
 import { type MeshList, type PeerView, syncHoldMs } from '../../api/mesh/mesh-list.ts';
 import type { MeshReport } from '../../api/mesh/mesh-report.ts';
@@ -18,7 +18,7 @@ export interface MeshServersOptions {
   readonly name: string;
   /** The API of this host, if it is a server. */
   readonly ownApi: string;
-  /** The setting `join`. */
+  /** The `join` setting. */
   readonly join: readonly string[];
   clientOf(address: string): Pick<Client, 'call'>;
   list(): MeshList;
@@ -31,16 +31,16 @@ export interface MeshServersOptions {
   readonly signal: AbortSignal;
 }
 
-/** For an answer to travel, on top of the time for which the server holds it. */
+/** Network timeout, in addition to the server's long-poll time. */
 const answerMs = 5_000;
 const seekEveryMs = 3_000;
 
 export class MeshServers {
   readonly #options: MeshServersOptions;
   readonly #asked = new Set<string>();
-  /** Of the servers that answer. The newest news come last. */
+  /** Peer views from each responding server, most recent last. */
   readonly #sights = new Map<string, readonly PeerView[]>();
-  /** Where a server has answered last, outside the tunnel or on this host. */
+  /** The last external or local address at which a server responded. */
   #outside: string | undefined;
   #again = new AbortController();
 
@@ -52,7 +52,7 @@ export class MeshServers {
     return this.#sights.size > 0;
   }
 
-  /** A server that has just started has no reports, so those of another one count more. */
+  /** Merges the servers' views, preferring fresh ones, since a newly started server has no reports. */
   sights(): ReadonlyMap<string, PeerView> {
     const all = [...this.#sights.values()].flat();
     const ordered = [...all.filter(({ isFresh }) => !isFresh), ...all.filter(({ isFresh }) => isFresh)];
@@ -65,7 +65,7 @@ export class MeshServers {
     this.#again = new AbortController();
   }
 
-  /** Begins to ask the servers that are new in the list. */
+  /** Starts polling any servers that are new in the list. */
   follow(): void {
     for (const { name } of this.#options.list().servers) {
       if (this.#asked.has(name)) continue;
@@ -75,8 +75,8 @@ export class MeshServers {
   }
 
   /**
-   * Registers this host's key and endpoint. Never through the tunnel: the other hosts drop the old key at once, and the
-   * answer would be lost.
+   * Registers this host's key and endpoint. Avoids the tunnel, because peers drop the old key immediately and the
+   * response would be lost.
    */
   async register(body: Pick<MeshHost, 'publicKey' | 'address' | 'endpoint'>): Promise<MeshList> {
     const { clientOf, signal, list, name } = this.#options;
@@ -94,7 +94,7 @@ export class MeshServers {
     throw last;
   }
 
-  /** While no listed server answers, asks wherever one could be: here, at `join`, and at every endpoint. */
+  /** While no listed server responds, tries this host, the `join` addresses and every known endpoint. */
   async seek(): Promise<void> {
     const { list, ownApi, join, clock, signal, clientOf, report, heard } = this.#options;
     const port = splitPort(ownApi)?.port ?? 0;
@@ -112,7 +112,7 @@ export class MeshServers {
     }
   }
 
-  /** Undefined: it is no server any more. */
+  /** Returns undefined if the host is no longer a server. */
   #addressesOf(server: string): { readonly inner: string; readonly outer: string | undefined } | undefined {
     const { list, name, ownApi } = this.#options;
     const port = list().servers.find((one) => one.name === server)?.port;
@@ -127,7 +127,7 @@ export class MeshServers {
     let known: string | undefined;
     let failures = 0;
     for (let at = this.#addressesOf(server); at && !signal.aborted; at = this.#addressesOf(server)) {
-      // After a failure it tries the other way.
+      // Alternate between the tunnel and the external address after each failure.
       const isInside = (healthOf(server) === 'works') === (failures % 2 === 0);
       const address = isInside ? at.inner : (at.outer ?? at.inner);
       const again = this.#again.signal;

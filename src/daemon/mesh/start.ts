@@ -1,4 +1,4 @@
-/** Starts the mesh of an agent. It comes before etcd and the cell, because their address is that of the interface. */
+/** Starts an agent's mesh. This precedes etcd and the cell, which use the mesh interface's address. */
 import type { MeshList } from '../../api/mesh/mesh-list.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { wsDial } from '../../base/node/ws-socket.ts';

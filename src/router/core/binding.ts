@@ -1,7 +1,7 @@
 /**
- * Binds each container to its addresses, so that `NET_RAW` cannot forge them. The engine names the bridge port of a
- * container only while it starts it, so the kernel makes the binding itself: a container gets a random MAC address, and
- * the first port that sends with it claims it. Nobody else can know that address before.
+ * Binds each container to its addresses, so `NET_RAW` cannot spoof them. The engine only names a container's bridge
+ * port while starting it, so the kernel creates the binding: each container gets a random MAC address, and the first
+ * port to send from it claims it. No other container can know that address in advance.
  */
 import { intBetween, type Rng } from '../../base/core/rng.ts';
 import type { Elements } from './elements.ts';
@@ -25,14 +25,14 @@ export const bindingElements = (mac: string, address: string, subnet: string): E
     [`bound-subnets ${subnet}`, ''],
   ]);
 
-/** Whether this set, or this key of an element, belongs to the table of the bridges. */
+/** Whether a set name or element key belongs to the bridge table. */
 export const isOfBinding = (set: string): boolean => set.startsWith('bound-');
 
 const chains = ['arriving', 'bound', 'stranger', 'passing', 'leaving'];
 
 /**
- * Replaces the rules, and empties the sets that the agent fills. The table stays, because the kernel keeps its claims
- * there. These rules see all bridges of the host, because not every kernel can tell them the bridge of a port.
+ * Replaces the rules and flushes the agent-managed sets, but keeps the table, which holds the kernel's claims. The
+ * rules apply to all of the host's bridges, because not every kernel can match on a port's bridge.
  */
 export const bindingText = `table bridge skep {
   set bound-macs { type ether_addr; }

@@ -39,7 +39,7 @@ test.each(cases)('a container may connect to %s', (_, rule, expected) => {
   expect(egressChain([rule]).slice(1, -1)).toEqual(expected);
 });
 
-test('without a rule it reaches published ports only', () => {
+test('a container with no egress rules reaches only published ports', () => {
   expect(egressChain([])).toEqual([
     'ip daddr @cells meta l4proto . th dport @published accept',
     'goto refuse',

@@ -1,13 +1,13 @@
 /**
- * Diego's rules for what a container may connect to outside the cluster, as rules of the kernel. Each container has a
- * chain of its own, named for its address. The chain is written before the container starts.
+ * Translates Diego's egress rules into nftables rules. Each container has its own chain, named after its address and
+ * written before it starts.
  */
 import type { EgressRule } from '../../model/service.ts';
 import { addressRange, addressText, mergeRanges } from './ranges.ts';
 
 const lastAddress = 2 ** 32 - 1;
 
-/** The rules of the container's chain. What none of them accepts is refused. */
+/** Returns the rules of a container's chain. Unmatched traffic is rejected. */
 export function egressChain(rules: readonly EgressRule[]): string[] {
   return [
     // Published ports are open to all containers of the cluster.

@@ -1,9 +1,9 @@
 /**
- * The elements of all sets and maps of the kernel's table, and the chains of single containers. Each belongs to an
- * owner, such as a service. So a change compares only the elements of the owners that changed.
+ * The set and map elements and per-container chains of the nftables table. Each has an owner, such as a service, so an
+ * update only compares the elements of changed owners.
  */
 
-/** `SET KEY` → value; '' in sets. `chain NAME` → its rules, one a line. */
+/** Maps `SET KEY` to its value ('' in sets), and `chain NAME` to its rules, one per line. */
 export type Elements = ReadonlyMap<string, string>;
 
 interface Values {
@@ -11,13 +11,13 @@ interface Values {
   readonly after: string | undefined;
 }
 
-/** `SET KEY`, what it was, and what it is. Undefined: absent. */
+/** A `SET KEY` with its old and new values. Undefined means absent. */
 export type Difference = readonly [string, Values];
 export type Differences = ReadonlyMap<string, Values>;
 
 export class ElementTable {
   readonly #owners = new Map<string, Elements>();
-  /** Who brings an element. Two owners never should. If they do, the smaller name wins, on every host. */
+  /** The owners of each element. There should be only one; otherwise the lowest name wins, so all hosts agree. */
   readonly #claims = new Map<string, string | readonly string[]>();
   /** Elements that may differ from the last call of `takeDifferences`, with their value then. */
   #touched = new Map<string, string | undefined>();
@@ -40,7 +40,7 @@ export class ElementTable {
     return this.#owners.get(typeof claim === 'string' ? claim : (claim[0] as string))?.get(key);
   }
 
-  /** All elements, as they differ from nothing. */
+  /** Yields every element as an addition. */
   *all(): Iterable<Difference> {
     for (const key of this.#claims.keys()) yield [key, { before: undefined, after: this.get(key) }];
   }

@@ -1,4 +1,4 @@
-/** Which connections the kernel must forget after a change, because they would still go to somebody who has gone. */
+/** Finds the conntrack entries to delete after a change, because they would still point to a removed instance. */
 import type { Differences } from './elements.ts';
 
 interface Endpoint {
@@ -13,8 +13,8 @@ export interface ServiceFlows {
 }
 
 /**
- * Flows from services to instances that get no new ones. A UDP client keeps its port, so its packets would go to the
- * removed instance for ever.
+ * Returns UDP flows to instances that were removed from their service. A UDP client keeps its port, so its packets
+ * would go there forever.
  */
 export function endedUdpFlows(differences: Differences): ServiceFlows[] {
   const kept = new Set<string>();
@@ -36,7 +36,10 @@ export function endedUdpFlows(differences: Differences): ServiceFlows[] {
   return [...left.values()];
 }
 
-/** Published UDP ports that get their first instance. Who has sent there before would never be led to it. */
+/**
+ * Returns published UDP ports that just got their first instance. Stale conntrack entries would keep earlier clients
+ * from reaching it.
+ */
 export const openedUdpPorts = (differences: Differences): number[] =>
   udpPorts(
     [...differences].flatMap(([key, { before }]) => (before === undefined ? [key] : [])),
@@ -47,5 +50,8 @@ export const openedUdpPorts = (differences: Differences): number[] =>
 export const udpPorts = (keys: Iterable<string>, set = ''): number[] =>
   [...keys].flatMap((key) => (key.startsWith(`${set}udp . `) ? [Number(key.split(' ').at(-1))] : []));
 
-/** `198.19.1.5 . 53` of `udp-endpoints 198.19.1.5 . 53 . 2`. The instances of a service move up when one is gone. */
+/**
+ * Extracts `198.19.1.5 . 53` from `udp-endpoints 198.19.1.5 . 53 . 2`. The slot is dropped, because slots shift when an
+ * instance is removed.
+ */
 const serviceOf = (key: string): string | undefined => /^udp-(?:host-)?endpoints (.+) \. \d+$/.exec(key)?.[1];

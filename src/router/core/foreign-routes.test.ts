@@ -21,7 +21,7 @@ test.each(cases)('%s', (_, route, expected) => {
   expect(foreignRoutes(range, [route])).toEqual(expected);
 });
 
-test('who comes later does not take the range away', () => {
+test('ignores overlapping routes once Skep has the range', () => {
   const ours = { dst: range, dev: 'lo' };
   expect(foreignRoutes(range, [{ dst: '198.18.0.0/15', dev: 'tun0' }, ours])).toEqual([]);
 });

@@ -1,8 +1,8 @@
-/** Whether somebody else uses the addresses of services already: a VPN, another program, the network itself. */
+/** Detects whether a VPN, another program or the local network already uses the service address range. */
 import { isIpv4 } from '../../model/ip.ts';
 import { ipv4Overlaps, ipv4Range } from '../../model/ipv4-range.ts';
 
-/** As `ip -json route` tells it. */
+/** A route as reported by `ip -json route`. */
 export interface Route {
   /** `default`, a range or an address. */
   readonly dst: string;
@@ -10,10 +10,13 @@ export interface Route {
   readonly gateway?: string | undefined;
 }
 
-/** A VPN may replace the default route by two halves of all addresses. Ours is more exact than these. */
+/** Ignores very broad routes, such as a VPN's two halves of the default route. Skep's route is more specific. */
 const leastBits = 8;
 
-/** Routes to addresses of the range that the router has not made. Nobody takes away a range that it uses already. */
+/**
+ * Returns the routes that overlap the range and were not created by Skep. Empty once Skep uses the range, so later
+ * routes cannot take it away.
+ */
 export function foreignRoutes(range: string, routes: readonly Route[]): string[] {
   if (routes.some(({ dst, dev }) => dst === range && dev === 'lo')) return [];
   return routes

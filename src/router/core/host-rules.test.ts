@@ -57,7 +57,7 @@ function facts(services: readonly ListedService[], more: Partial<HostFacts> = {}
   };
 }
 
-/** What the kernel has after these texts. It refuses what nft would refuse. */
+/** Simulates the kernel's table, rejecting the commands that nft would reject. */
 class FakeTable {
   readonly elements = new Map<string, string>();
   readonly chains = new Map<string, string[]>();
@@ -95,7 +95,7 @@ class FakeTable {
 }
 
 const allText = (rules: HostRules): string => allAtOnce(rules.textSteps());
-/** The transaction that follows from the facts. */
+/** Applies the input and returns the resulting nft transaction. */
 const change = (rules: HostRules, input: HostFacts): string =>
   rules.change(allAtOnce(rules.updateSteps(input)));
 
@@ -105,7 +105,7 @@ function tableOf(input: HostFacts): FakeTable {
   return new FakeTable().load(allText(rules));
 }
 
-test('only a host of a mesh gets rules about its interface', () => {
+test('adds mesh interface rules only on mesh hosts', () => {
   const rules = new HostRules();
   change(rules, facts([]));
   const inMesh = allAtOnce(rules.textSteps(true)).split('\n');
@@ -114,7 +114,7 @@ test('only a host of a mesh gets rules about its interface', () => {
   expect(allText(rules)).toBe(others.join('\n'));
 });
 
-describe('where a service leads to', () => {
+describe('service endpoints', () => {
   const own = container('db-0', '198.19.128.5');
   const where = (instances: readonly ListedInstance[], more: Partial<HostFacts> = {}): string[] =>
     Object.values(tableOf(facts([db(instances)], { containers: [own], ...more })).of('tcp-endpoints')).filter(
@@ -135,7 +135,7 @@ describe('where a service leads to', () => {
     expect(where(instances)).toEqual(expected);
   });
 
-  test('no host that falls silent, and to it again when it answers', () => {
+  test('excludes hosts only while they are unresponsive', () => {
     const both = [instance(1, 'there'), instance(2, 'far')];
     expect(where(both, { silent: new Set([there]) })).toEqual(['10.0.0.3 . 30002']);
     const list = facts([db(both)]).list;
@@ -144,7 +144,7 @@ describe('where a service leads to', () => {
     expect(where(both)).toHaveLength(2);
   });
 
-  test('a container on the network of the host is reached at the port of the host', () => {
+  test('reaches a host-network container at its host port', () => {
     const containers = [container('db-0', '', { bridge: undefined })];
     expect(where([instance(0, 'here')], { containers })).toEqual(['10.0.0.1 . 30000']);
   });
@@ -157,13 +157,13 @@ describe('where a service leads to', () => {
   });
 });
 
-describe('who may connect', () => {
+describe('access control', () => {
   const networks = [
     { application: 'shop', bridge: 'skep-1', subnet: '198.19.128.0/24' },
     { application: 'bank', bridge: 'skep-2', subnet: '198.19.129.0/24' },
   ];
 
-  test('the network of the application, and nothing else', () => {
+  test("allows only the application's own network", () => {
     const table = tableOf(facts([db([])], { networks }));
     expect(Object.keys(table.of('may-reach'))).toEqual(['"skep-1" . 198.19.1.5']);
     expect(Object.keys(table.of('own-networks'))).toEqual([
@@ -172,20 +172,20 @@ describe('who may connect', () => {
     ]);
   });
 
-  test('a container of another application that may reach this one', () => {
+  test('allows a container from another application that has been granted access', () => {
     const guest = container('x', '198.19.129.7', { bridge: 'skep-2', mayReach: ['shop'] });
     const table = tableOf(facts([db([])], { networks, containers: [guest] }));
     expect(Object.keys(table.of('may-also-reach'))).toEqual(['"skep-2" . 198.19.129.7 . 198.19.1.5']);
   });
 
-  test('the copy of a rehearsal gets no published port, and no name server while its view has none', () => {
+  test('a rehearsal copy cannot reach published ports, or DNS until its view has a server', () => {
     const copy = container('x', '198.19.128.5', { egress: [], isSealed: true });
     const table = tableOf(facts([], { networks, containers: [copy] }));
     expect(table.chains.get('egress-198.19.128.5')).toEqual(['goto refuse']);
     expect(table.of('name-ports')).toEqual({ '"skep-1" . 198.19.128.5': '9' });
   });
 
-  test('a container that takes over an address gets its own rights only', () => {
+  test('a container that reuses an address does not inherit the previous permissions', () => {
     const rules = new HostRules();
     const old = container('old', '198.19.128.5', { mayReach: ['bank'] });
     const bank = db([], { guid: 'ledger', application: 'bank', address: '198.19.1.8' });
@@ -205,20 +205,20 @@ describe('who may connect', () => {
 describe('published ports', () => {
   const publish = [{ hostPort: 8080, containerPort: 5432, protocol: 'tcp' as const }];
 
-  test('lead to every ready instance', () => {
+  test('forward to every ready instance', () => {
     const table = tableOf(facts([db([instance(1, 'there'), instance(2, 'far')], { publish })]));
     expect(table.of('host-services')).toEqual({ 'tcp . 8080': 'goto tcp-host-2' });
     expect(Object.values(table.of('tcp-host-endpoints'))).toEqual(['10.0.0.2 . 30001', '10.0.0.3 . 30002']);
     expect(table.of('guarded')).toEqual({});
   });
 
-  test('are left to the program that listens there', () => {
+  test('are skipped if a host program already listens on them', () => {
     const service = db([instance(1, 'there')], { publish });
     const table = tableOf(facts([service], { ports: new Set() }));
     expect([table.of('host-services'), table.of('published')]).toEqual([{}, {}]);
   });
 
-  test('with --allow-from admit ranges that overlap once', () => {
+  test('merge overlapping --allow-from ranges', () => {
     const allowFrom = ['10.0.0.0/8', '10.1.0.0/16', '192.168.1.7', 'nonsense'];
     const table = tableOf(facts([db([], { publish: [{ ...(publish[0] as object), allowFrom } as never] })]));
     expect(Object.keys(table.of('tcp-guests'))).toEqual([
@@ -227,7 +227,7 @@ describe('published ports', () => {
     ]);
   });
 
-  test('two services with the same port: every host takes the same one', () => {
+  test('go to the same service on every host if two services share a port', () => {
     const other = db([instance(2, 'far')], { guid: 'a', address: '198.19.1.6', publish });
     const mine = db([instance(1, 'there')], { publish });
     const expected = { '8080 . 0': '10.0.0.3 . 30002' };
@@ -236,7 +236,7 @@ describe('published ports', () => {
   });
 });
 
-test('no text from users gets into the rules', () => {
+test('never injects user-supplied text into the rules', () => {
   const evil = 'x } ; flush ruleset';
   const port = { containerPort: 80, hostPort: 30_000, protocol: 'tcp' as const };
   const service = db([instance(0, 'there', { instanceGuid: evil, address: evil })], {

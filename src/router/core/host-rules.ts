@@ -1,6 +1,6 @@
 /**
- * The rules of one host, from the list of services and its own containers. It compares with what it was told before, and
- * makes only the elements again that may differ: a change must cost little on a host that knows thousands of services.
+ * Derives a host's rules from the service list and its own containers. Only elements that may have changed are
+ * regenerated, which keeps updates cheap with thousands of services.
  */
 
 import type { ListedCell, ListedService } from '../../api/networking/service-list.ts';
@@ -25,17 +25,17 @@ import {
   serviceElements,
 } from './service-elements.ts';
 
-/** Services and cells that stay the same between two calls are the same objects. */
+/** Unchanged services and cells must keep their object identity between calls. */
 export interface HostFacts {
   readonly cellId: CellId;
-  /** Of this host. */
+  /** This host's address. */
   readonly address: string;
   readonly list: KnownServices;
-  /** Hosts that do not answer this one. The list has those that do not answer others. */
+  /** Hosts that do not respond to this one. Those reported by other hosts are marked in `list`. */
   readonly silent: ReadonlySet<CellId>;
   readonly containers: readonly HostContainer[];
   readonly networks: readonly HostNetwork[];
-  /** Published ports (`tcp . 8080`) that this host can answer. On others, a program of its own listens. */
+  /** The published ports (`tcp . 8080`) available on this host. The others are in use by local programs. */
   readonly ports: ReadonlySet<string>;
 }
 
@@ -44,14 +44,14 @@ interface Published {
   readonly service: ListedService;
 }
 
-/** What makes the elements of a service other than before, besides the service itself. */
+/** Changes outside a service that can affect its elements. */
 interface Touched {
   readonly cells: ReadonlySet<CellId>;
   readonly instances: ReadonlySet<string>;
   readonly applications: ReadonlySet<string>;
 }
 
-/** A few milliseconds. */
+/** Keeps each step to a few milliseconds. */
 const servicesPerStep = 200;
 
 export class HostRules {
@@ -66,7 +66,7 @@ export class HostRules {
   #networks: readonly HostNetwork[] = [];
   #callers: ReadonlyMap<string, readonly string[]> = new Map();
 
-  /** Takes in how everything is now. Returns what differs from the last time. */
+  /** Applies the current state and returns the differences since the last call. */
   *updateSteps(facts: HostFacts): Generator<void, Differences> {
     const { list } = facts;
     const containers = new Map(facts.containers.map((one) => [one.instanceGuid, one]));
@@ -98,12 +98,12 @@ export class HostRules {
     return this.#table.takeDifferences();
   }
 
-  /** These differences as a change of the rules, for a kernel that has taken all changes before. */
+  /** Renders differences as an nft transaction. Assumes that all earlier changes were applied. */
   change(differences: Differences): string {
     return allAtOnce(changeSteps(differences, this.#pickers));
   }
 
-  /** All rules. */
+  /** Renders the full ruleset. */
   textSteps(hasMesh = false): Generator<void, string> {
     return fullSteps(this.#range, this.#table.all(), this.#pickers, hasMesh);
   }
@@ -153,7 +153,7 @@ export class HostRules {
       for (const port of service.publish ?? []) {
         const key = publishedKey(port);
         const other = published.get(key);
-        // The servers refuse a port that another service has. If two have one all the same, every host chooses the same.
+        // The servers reject duplicate ports. If two services share one anyway, every host picks the same service.
         if (port.hostOnly === true || !ports.has(key) || (other && other.service.guid < service.guid))
           continue;
         published.set(key, { port, service });
@@ -182,7 +182,7 @@ const cellElements = (cells: ReadonlyMap<CellId, ListedCell>): ReadonlyMap<strin
       .map(({ address }) => [`cells ${address}`, '']),
   );
 
-/** Who on this host may connect to the services of each application. */
+/** Maps each application to the local networks and containers that may connect to its services. */
 function callersOf({ networks, containers }: HostFacts): ReadonlyMap<string, readonly string[]> {
   const callers = new Map<string, string[]>();
   const add = (application: string, caller: string): void => {
@@ -213,7 +213,7 @@ function differing<K, V>(
   return keys;
 }
 
-/** They are told anew each time, so they are never the same objects. */
+/** Compares by value, because container objects are rebuilt for each update. */
 const isEqual = (a: HostContainer, b: HostContainer): boolean => JSON.stringify(a) === JSON.stringify(b);
 
 const isSameList = (a: readonly string[], b: readonly string[]): boolean =>

@@ -1,4 +1,4 @@
-/** The list of services as the agent leaves it on disk for the next one. */
+/** Persists the service list across agent restarts. */
 import { z } from 'zod';
 import { listedCellSchema, listedServiceSchema } from '../../api/networking/service-list.ts';
 import type { KnownServices } from './list.ts';
@@ -12,10 +12,13 @@ const keptListSchema = z.object({
   services: z.array(listedServiceSchema),
 });
 
-/** This takes about a millisecond. */
+/** Keeps each step to about a millisecond. */
 const servicesPerStep = 200;
 
-/** The text of the file, in short steps. It says nothing of silent cells, because they may answer by then. */
+/**
+ * Serializes the list in short steps. Omits the `silent` flags, since those cells may have recovered by the time it is
+ * read.
+ */
 export function* keptListSteps(known: KnownServices): Generator<void, string> {
   const { epoch, revision, range } = known;
   const cells = [...known.cells.values()].map(({ silent: _now, ...cell }) => cell);
@@ -30,7 +33,7 @@ export function* keptListSteps(known: KnownServices): Generator<void, string> {
   return `${head.slice(0, -1)},"services":[${texts.join(',\n')}]}\n`;
 }
 
-/** Throws when the text is something else. */
+/** Throws if the text is not a valid list. */
 export function readKeptList(text: string): KnownServices {
   const { epoch, revision, range, cells, services } = keptListSchema.parse(JSON.parse(text));
   return {

@@ -38,7 +38,7 @@ const message = (revision: number, change: Partial<ServicesMessage> = {}): Servi
 
 const guidsOf = (lists: ServiceLists) => [...(lists.current?.services.keys() ?? [])].sort();
 
-test('a list counts only when its last part is there', () => {
+test('applies a list only after its last part arrives', () => {
   const lists = new ServiceLists();
   expect(lists.take('a', message(5, { full: true, last: false, services: [service('db')] }))).toBeUndefined();
   expect(lists.current).toBeUndefined();
@@ -46,7 +46,7 @@ test('a list counts only when its last part is there', () => {
   expect(change).toEqual({ services: new Set(['db', 'web']), cells: true, range: true });
   expect(guidsOf(lists)).toEqual(['db', 'web']);
 
-  // A longer difference comes in parts, too. If the connection ends in the middle, none of it counts.
+  // Long deltas are split too, and are discarded if the connection closes midway.
   lists.take('a', message(6, { last: false, gone: ['db' as ProcessGuid] }));
   expect(guidsOf(lists)).toEqual(['db', 'web']);
   lists.lost('a');
@@ -54,13 +54,13 @@ test('a list counts only when its last part is there', () => {
   expect(guidsOf(lists)).toEqual(['db']);
 });
 
-test('a server that has sent only a difference is not believed', () => {
+test('ignores a delta from a server that has not sent a full list', () => {
   const lists = new ServiceLists();
   expect(lists.take('a', message(5, { services: [service('db')] }))).toBeUndefined();
   expect(lists.current).toBeUndefined();
 });
 
-test('single instances change, and the others stay the same objects', () => {
+test('updates individual instances, preserving the identity of unchanged objects', () => {
   const lists = new ServiceLists();
   const guid = 'db' as ProcessGuid;
   lists.take('a', message(1, { full: true, services: [service('db', ['x', 'y']), service('web', ['z'])] }));
@@ -76,7 +76,7 @@ test('single instances change, and the others stay the same objects', () => {
   expect(lists.current?.services.get('web' as ProcessGuid)).toBe(web);
 });
 
-test('an older list changes nothing, and the same one from another server keeps every object', () => {
+test('ignores an older list, and preserves object identity for an equal list from another server', () => {
   const lists = new ServiceLists();
   lists.take('a', message(5, { full: true, services: [service('db', ['x'])] }));
   const before = lists.current?.services.get('db' as ProcessGuid);
@@ -87,7 +87,7 @@ test('an older list changes nothing, and the same one from another server keeps 
   expect(lists.current?.services.get('db' as ProcessGuid)).toBe(before);
 });
 
-test('after a restore, the revisions begin again', () => {
+test("prefers a restored store's list despite its lower revision", () => {
   const lists = new ServiceLists();
   lists.take('a', message(900, { full: true, services: [service('db')] }));
   lists.take('b', message(3, { full: true, epoch: 1_700_000_000_000, services: [service('web')] }));
@@ -95,7 +95,7 @@ test('after a restore, the revisions begin again', () => {
   expect(guidsOf(lists)).toEqual(['web']);
 });
 
-test('without any server the last list stays; the first server that comes back brings the next', () => {
+test('keeps the last list until a server reconnects', () => {
   const lists = new ServiceLists();
   lists.take(
     'a',
@@ -107,7 +107,7 @@ test('without any server the last list stays; the first server that comes back b
   expect(guidsOf(lists)).toEqual(['web']);
 });
 
-test('the list of an earlier agent counts until a server has sent one, even an older one', () => {
+test('uses the saved list until a server sends one, even with an older revision', () => {
   const known: KnownServices = {
     epoch: 0,
     revision: 900,
@@ -123,7 +123,7 @@ test('the list of an earlier agent counts until a server has sent one, even an o
   expect([...known.services.keys()]).toEqual(['db']);
 });
 
-test('a cell is silent while any server says so, whatever the revisions are', () => {
+test('marks a cell silent while any server reports it, regardless of revision', () => {
   const lists = new ServiceLists();
   const silent = () =>
     [...(lists.current?.cells.values() ?? [])].flatMap((one) => (one.silent ? one.cell : []));
@@ -140,7 +140,7 @@ test('a cell is silent while any server says so, whatever the revisions are', ()
   expect(silent()).toEqual([]);
 });
 
-/** The services at each revision of a store: guid → how many instances, and of which version. */
+/** The services at each store revision, as GUID → instance count and version. */
 const stores = fc.array(
   fc.dictionary(fc.constantFrom('a', 'b', 'c'), fc.record({ count: fc.nat(3), version: fc.nat(1) })),
   { minLength: 2, maxLength: 8 },
@@ -161,7 +161,7 @@ const servicesOf = (store: Store): Map<string, ListedService> =>
     }),
   );
 
-/** What a server sends that has told `before`; undefined: nothing yet. */
+/** Returns the messages that update `before` to `after`, or a full list if `before` is undefined. */
 function difference(before: Store | undefined, after: Store, revision: number): ServicesMessage[] {
   const [old, next] = [servicesOf(before ?? {}), servicesOf(after)];
   const gone = [...old.keys()].filter((guid) => !next.has(guid)) as ProcessGuid[];
@@ -180,7 +180,7 @@ function difference(before: Store | undefined, after: Store, revision: number): 
   ];
 }
 
-test('differences of several servers, in any order, end in the newest list', () => {
+test('deltas from several servers converge on the newest list in any order', () => {
   fc.assert(
     fc.property(stores, steps, (history, moves) => {
       const lists = new ServiceLists();

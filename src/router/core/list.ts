@@ -1,7 +1,6 @@
 /**
- * The list of services on this host, from the messages of all servers. Each server sends everything once and then only
- * what changes. The newest revision of the store counts. An older list never replaces a newer one, unless the store was
- * restored.
+ * Builds this host's service list from all servers' messages. Each server sends a full list once, then deltas. The
+ * newest store revision wins, and an older one never replaces it unless the store was restored.
  */
 import type {
   ChangedInstances,
@@ -12,56 +11,58 @@ import type {
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 
 /**
- * The maps change with each message. What is in them never changes: a service or a cell stays the same object until it
- * differs.
+ * The maps change with each message, but their values are immutable: an unchanged service or cell keeps its object
+ * identity.
  */
 export interface KnownServices {
-  /** When the store was restored last; 0: never. */
+  /** When the store was last restored, or 0 if never. */
   readonly epoch: number;
-  /** The revision of the store that this list equals. */
+  /** The store revision that this list reflects. */
   readonly revision: number;
   /** The addresses of services and containers, such as 198.19.0.0/16. */
   readonly range: string;
-  /** Also lost ones, while their instances may still run. */
+  /** Includes lost cells while their instances may still be running. */
   readonly cells: ReadonlyMap<CellId, ListedCell>;
   readonly services: ReadonlyMap<ProcessGuid, ListedService>;
 }
 
-/** What differs from the list before. If nothing does, the list only has a later revision. */
+/** The differences from the previous list. Empty if only the revision advanced. */
 export interface ListChange {
   /** New, changed and removed services. */
   readonly services: ReadonlySet<ProcessGuid>;
-  /** A cell is new or gone, or has another address, or fell silent, or answers again. */
+  /** True if a cell was added or removed, or its address or reachability changed. */
   readonly cells: boolean;
   readonly range: boolean;
 }
 
 interface View extends KnownServices {
-  /** The cells that the server calls silent. */
+  /** The cells that this server reports as unresponsive. */
   readonly silent: readonly CellId[];
   readonly services: Map<ProcessGuid, ListedService>;
 }
 
-/** What one server has told. */
+/** The state received from one server. */
 interface Told {
   /** Undefined until its list is complete. */
   view: View | undefined;
-  /** A new list whose end has not come. */
+  /** A full list that is still being received. */
   draft: View | undefined;
-  /** The parts of a difference whose end has not come. */
+  /** The parts of a delta that is still being received. */
   parts: ServicesMessage[];
-  /** The services that are not as in the list that counts. */
+  /** The services that differ from the current list. */
   readonly differs: Set<ProcessGuid>;
 }
 
 export class ServiceLists {
   readonly #told = new Map<string, Told>();
-  /** The list that counts. Undefined until a server has sent a whole one. */
+  /** The list in effect. Undefined until a complete one is available. */
   #current: View | undefined;
-  /** It comes from an earlier agent. The first list of a server replaces it, because the cluster may be another one. */
+  /**
+   * True while using a previous agent's saved list. Any server's list replaces it, since the cluster may have changed.
+   */
   #isOld: boolean;
 
-  /** @param kept the list that an earlier agent has left */
+  /** @param kept the list saved by a previous agent */
   constructor(kept?: KnownServices) {
     this.#current = kept && { ...kept, silent: [], services: new Map(kept.services) };
     this.#isOld = kept !== undefined;
@@ -71,7 +72,7 @@ export class ServiceLists {
     return this.#current;
   }
 
-  /** Takes in one message. Undefined: the list that counts is as before. */
+  /** Applies one message. Returns undefined if the current list is unchanged. */
   take(server: string, message: ServicesMessage): ListChange | undefined {
     const told = this.#told.get(server) ?? {
       view: undefined,
@@ -83,7 +84,7 @@ export class ServiceLists {
     if (message.full) Object.assign(told, { draft: emptyView(), parts: [] });
     const touched = new Set<ProcessGuid>();
     if (told.draft === undefined) told.parts.push(message);
-    // Each part is compared as it comes. A long list would take too long at its end.
+    // Compare each part on arrival, because comparing a long list all at once would take too long.
     else told.draft = folded(told.draft, this.#withOurs(message), touched);
     if (!message.last) return undefined;
     const { draft, parts } = told;
@@ -102,8 +103,7 @@ export class ServiceLists {
   }
 
   /**
-   * The connection with a server has ended. The list that counts stays. Only what no other server says of silent cells is
-   * forgotten.
+   * Handles a lost server connection. Keeps the current list, but drops that server's reports of unresponsive cells.
    */
   lost(server: string): ListChange | undefined {
     const before = this.#current;
@@ -113,7 +113,7 @@ export class ServiceLists {
     return cells === before.cells ? undefined : { services: new Set(), cells: true, range: false };
   }
 
-  /** The same message, with our objects for services that we know. */
+  /** Returns the message with unchanged services replaced by the existing objects. */
   #withOurs(message: ServicesMessage): ServicesMessage {
     const services = message.services.map((theirs) => {
       const ours = this.#current?.services.get(theirs.guid);
@@ -122,7 +122,7 @@ export class ServiceLists {
     return { ...message, services };
   }
 
-  /** Notes which of these services are not as in the list that counts. Equal ones become the same object. */
+  /** Records which of these services differ from the current list, and reuses the objects of equal ones. */
   #compare({ view, differs }: Told, guids: Iterable<ProcessGuid>): void {
     if (view === undefined) return;
     for (const guid of guids) {
@@ -153,8 +153,8 @@ export class ServiceLists {
   }
 
   /**
-   * Silence is no record of the store, so it has no revision: a cell is silent while any server says so. Returns the map
-   * of the list that counts when nothing differs.
+   * Marks a cell as silent while any server reports it. That state is not in the store, so it has no revision. Returns
+   * the current map if nothing changed.
    */
   #cells(listed: ReadonlyMap<CellId, ListedCell>): ReadonlyMap<CellId, ListedCell> {
     const views = [...this.#told.values()].flatMap(({ view }) => view ?? []);
@@ -240,7 +240,7 @@ function setOrDelete<K, V>(map: Map<K, V>, key: K, value: V | undefined): void {
   else map.set(key, value);
 }
 
-/** Compares what came out of JSON. It is fast, because it sees every service that each server sends. */
+/** Deep equality for JSON values. Optimized, because it runs on every service from every server. */
 function isEqual(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;

@@ -19,7 +19,7 @@ const view = (application: string, resolver?: Resolver) =>
 const filesOf = (application: string, resolver?: Resolver) =>
   viewFiles(view(application, resolver), plainNames(services));
 
-/** Such as `db 1`: plain names, and the last part of the address. */
+/** Returns each plain name with the last octet of its address, such as `db 1`. */
 const plain = (application: string, resolver?: Resolver): string[] =>
   [...filesOf(application, resolver).hosts.matchAll(/^198\.19\.1\.(\d+) \S+ (\S+)$/gm)]
     .map(([, last, name]) => `${name} ${last}`)
@@ -30,7 +30,7 @@ it('gives each application its own plain names, and no others', () => {
   expect(plain('empty')).toEqual([]);
 });
 
-it('does not hide a domain of the internet behind an LRP that is named for it', () => {
+it('does not let an LRP named after an internet domain shadow that domain', () => {
   expect(plain('shop')).toEqual(['db 1', 'db.local 1']);
 });
 
@@ -38,7 +38,7 @@ it('adds the names of shared networks after those of the application', () => {
   expect(plain('shop', { networks: proxy })).toEqual(['bank_db 2', 'db 1', 'db.local 1', 'ledger 2']);
 });
 
-it('has the names that Docker adds: of each container, and with the network', () => {
+it("includes Docker's container names and network-qualified names", () => {
   const instances = [0, 1].map((index) => listedInstance(index, 'a', { address: `198.19.1.1${index}` }));
   const web = service('shop_web', 'shop', 9, { names: ['web'], instances });
   const odd = service('odd', 'shop', 8, { names: ['odd', 'db.proxy', 'web.shop_default'] });
@@ -68,19 +68,19 @@ it('has the names that Docker adds: of each container, and with the network', ()
   ]);
 });
 
-it('shares a server among containers that differ only in how they search', () => {
+it('shares a server among containers that differ only in DNS options', () => {
   const keys = [{}, { dnsOptions: ['ndots:2'] }, { networks: proxy }, { dns: ['192.0.2.53'] }].map(
     (resolver) => view('shop', resolver).key,
   );
   expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 0, 2, 3]);
 });
 
-it('finds the view again in the settings of its server', () => {
+it("recovers the view key from its server's config", () => {
   const one = view('Shop', { networks: proxy, dns: ['192.0.2.53'] });
   expect(keyInConf(viewConf(one, range, 31_400, { hosts: '/h', servers: '/s' }))).toBe(one.key);
 });
 
-it('leads a container with name servers of its own through Docker, unless it is on the network of the host', () => {
+it("routes custom name servers through Docker's resolver, except on the host network", () => {
   const resolver = { dns: ['192.0.2.53', '192.0.2.54', '192.0.2.55'] };
   expect(resolvConf('shop', range, '', resolver)).toBe(
     'nameserver 127.0.0.11\nsearch shop.skep.internal\noptions ndots:1\n',
@@ -89,7 +89,7 @@ it('leads a container with name servers of its own through Docker, unless it is 
   expect(resolvConf('shop', range, '', resolver, true)).toMatch(/^(nameserver 192\.0\.2\.5\d\n){3}options /);
 });
 
-it('takes a container that names only our servers or that of Docker as one that names none', () => {
+it("ignores Skep's and Docker's name servers in a container's dns setting", () => {
   const dns = ['127.0.0.11', '198.19.0.1'];
   expect(view('shop', { dns })).toEqual(view('shop'));
   expect(resolvConf('shop', range, '', { dns })).toBe(resolvConf('shop', range, ''));

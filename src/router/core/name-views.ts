@@ -1,6 +1,7 @@
 /**
- * A view is what plain names such as `db` mean for a container: the names of its application, then those of its shared
- * networks. dnsmasq cannot answer by who asks. So each view has a small dnsmasq, and the rules lead containers to theirs.
+ * A view defines how a container resolves plain names such as `db`: first in its application, then in its shared
+ * networks. dnsmasq cannot answer per client, so each view has its own small dnsmasq, and nftables directs containers
+ * to it.
  */
 import type { ListedService } from '../../api/networking/service-list.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
@@ -19,20 +20,20 @@ import {
 export interface View {
   /** The same for all containers that can share a server. */
   readonly key: string;
-  /** Where two have the same name, the first counts. */
+  /** In priority order: the first zone with a name wins. */
   readonly zones: readonly string[];
-  /** It refuses names that it does not know. Docker then asks the container's own name servers. */
+  /** Refuses unknown names, so Docker falls back to the container's own name servers. */
   readonly refusesOthers: boolean;
 }
 
-/** A container, as far as its names depend on it. */
+/** The container properties that affect name resolution. */
 export interface Asker {
   readonly instanceGuid: string;
   readonly application: string;
   readonly resolver?: Resolver | undefined;
-  /** Its questions never leave the host. */
+  /** The container's DNS queries never leave the host. */
   readonly isSealed?: boolean | undefined;
-  /** The rules cannot tell it from its host, so it has no view. */
+  /** Uses the host network. The rules cannot distinguish it from the host, so it has no view. */
   readonly isOnHost?: boolean | undefined;
 }
 
@@ -42,23 +43,27 @@ export function viewOf({ application, resolver = {}, isSealed }: Asker, range: s
   return { key: `${zones.join(' ')}${refusesOthers ? ' (and no other names)' : ''}`, zones, refusesOthers };
 }
 
-/** The servers listen at the addresses of the two name servers. These ports belong to Skep, and no program has them there. */
+/** View servers listen on these ports at the two name server addresses. The ports are reserved for Skep. */
 export const viewPorts = { from: 31_400, count: 500 } as const;
 
-/** Each view knows this name, so its answer shows that the server has read its files. */
+/** Every view resolves this name, so an answer confirms that the server has loaded its files. */
 export const viewProbe = `view._.${serviceZone}`;
 
 interface PlainName extends HostLine {
-  /** The name servers have it too, below its zone. */
+  /** True if the main name servers also serve this name under its zone. */
   readonly isListed: boolean;
 }
 
-/** By zone. Where a name comes twice, those that are listed come first. */
+/** Names by zone. Among duplicates, listed names come first. */
 export type PlainNames = ReadonlyMap<string, readonly PlainName[]>;
 
-/** The names of services, and those that Docker adds: `shop-web-1` for a container, and each name with its network. */
+/**
+ * Returns the service names, plus Docker's additions: container names such as `shop-web-1`, and network-qualified
+ * names.
+ */
 export function plainNames(services: readonly ListedService[]): PlainNames {
-  // An LRP may be named for its site, such as `example.org`. Nobody chose that as a name, so it must not hide the site.
+  // An LRP may be named after its site, such as `example.org`. That is not an explicit DNS name, so it must not shadow
+  // the real site.
   const sites = new Set(
     services.flatMap(({ names: [name = ''], named }) => (named !== true && name.includes('.') ? [name] : [])),
   );
@@ -78,7 +83,7 @@ export function plainNames(services: readonly ListedService[]): PlainNames {
 
 const networkOf = (zone: string): string => (zone.startsWith('_') ? zone.slice(1) : `${zone}_default`);
 
-/** Compose counts containers from 1. Without addresses for its instances, the first stands for the service. */
+/** Compose numbers containers from 1. If instances have no addresses, the first name resolves to the service. */
 function containerNames(service: ListedService): HostLine[] {
   const { guid, application, address, names, instances, networks = [] } = service;
   const own = applicationZone(application);
@@ -97,7 +102,7 @@ export interface ViewFiles {
   readonly servers: string;
 }
 
-/** What the server of a view reads again at SIGHUP. */
+/** Returns the files that a view's server reloads on SIGHUP. */
 export function viewFiles({ zones, refusesOthers }: View, names: PlainNames): ViewFiles {
   const owners = new Map<string, PlainName>();
   const hosts = [`127.0.0.1 ${viewProbe}\n`];
@@ -105,17 +110,18 @@ export function viewFiles({ zones, refusesOthers }: View, names: PlainNames): Vi
     const { zone, name, address, isListed } = line;
     const owner = owners.get(name) ?? line;
     owners.set(name, owner);
-    // The full name comes first, because that is the answer to a question for the name of an address.
+    // The full name comes first, so reverse lookups return it.
     if (owner.zone === zone && owner.isListed === isListed)
       hosts.push(`${address} ${isListed ? `${fullName(name, zone)} ` : ''}${name}\n`);
   }
-  // dnsmasq would pass questions for IPv6 addresses on, and nginx waits for their answers. Names below ours are not ours.
+  // Otherwise dnsmasq forwards AAAA queries for these names, and nginx waits for the answers. Subdomains are still
+  // forwarded.
   const kept = [...owners.keys()].filter((name) => refusesOthers || name.includes('.'));
   const servers = kept.map((name) => `server=/${name}/\nserver=/*.${name}/#\n`);
   return { hosts: hosts.join(''), servers: servers.join('') };
 }
 
-/** @param paths of its files */
+/** @param paths where the view's files are stored */
 export function viewConf(
   { key, refusesOthers }: View,
   range: string,
@@ -127,13 +133,13 @@ export function viewConf(
   const lines = [
     ...serverLines(addresses, port),
     `# View: ${key}`,
-    // With bind-dynamic it would hang up on TCP from a bridge, because its addresses are on another interface.
+    // bind-dynamic would drop TCP connections from a bridge, because the listen addresses are on another interface.
     'bind-interfaces',
     `addn-hosts=${paths.hosts}`,
     `servers-file=${paths.servers}`,
     'no-resolv',
     ...addresses.map((address) => `server=${scope}${address}#${namePort}`),
-    // Nobody waits when one of the two is away. They have the caches.
+    // Query both name servers, so an outage of one causes no delay. They do the caching.
     'all-servers',
     'cache-size=0',
     ...(refusesOthers ? [] : ['domain-needed']),
@@ -141,5 +147,5 @@ export function viewConf(
   return `${lines.join('\n')}\n`;
 }
 
-/** The key of the view that these settings are for. */
+/** Extracts the view key from a dnsmasq config. */
 export const keyInConf = (conf: string): string | undefined => /^# View: (.+)$/m.exec(conf)?.[1];

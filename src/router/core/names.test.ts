@@ -25,7 +25,7 @@ const instance = (index: number, address?: string): ListedService['instances'][n
     ports: [],
   });
 
-/** Such as `shop: db 1, web 2`: names within the application, and the last part of the address. */
+/** Summarizes each zone's names with their last octets, such as `shop: db 1, web 2`. */
 const short = (services: readonly ListedService[]): string[] =>
   [...hostsFiles(services)].map(([zone, text]) => {
     const lines = text.trimEnd().split('\n');
@@ -37,7 +37,7 @@ const short = (services: readonly ListedService[]): string[] =>
   });
 
 describe('the hosts files', () => {
-  it('have the whole name of each service, in one file for each application', () => {
+  it("list each service's full name, in one file per application", () => {
     const files = hostsFiles([
       service('web', 1),
       service('db', 2),
@@ -103,7 +103,7 @@ describe('the hosts files', () => {
     expect(short(services.toReversed()).sort()).toEqual(expected);
   });
 
-  it('give a name that two applications could have to one of them', () => {
+  it('assign a name that is ambiguous between two applications to only one', () => {
     const parent = service('db', 1, { application: 'eu', instances: [instance(0, '198.19.1.10')] });
     const child = service('0', 2, { application: 'db.eu' });
     const lines = [...hostsFiles([parent, child]).values()].join('').trimEnd().split('\n');
@@ -115,7 +115,7 @@ describe('the hosts files', () => {
   });
 });
 
-it('knows whether a change is about names', () => {
+it('detects whether a service change affects its names', () => {
   const before = service('db', 1, { instances: [instance(0, '198.19.1.10')] });
   expect(hasOtherNames(undefined, before)).toBe(true);
   expect(hasOtherNames(before, { ...before, instances: [...before.instances, instance(1)] })).toBe(false);
@@ -124,7 +124,7 @@ it('knows whether a change is about names', () => {
   expect(hasOtherNames(before, { ...before, names: ['db', 'sql'] })).toBe(true);
 });
 
-describe('the resolv.conf of containers', () => {
+describe('container resolv.conf', () => {
   const own = 'nameserver 198.19.0.1\nnameserver 198.19.0.2\nsearch shop.skep.internal';
   it.each([
     ['nothing', '', `${own}\noptions ndots:1 timeout:1 attempts:3\n`],
@@ -153,11 +153,11 @@ describe('the resolv.conf of containers', () => {
       `search ${'a'.repeat(63)}.${'a'.repeat(63)} ${'b'.repeat(63)}.${'b'.repeat(63)} c`,
       `${own} ${'a'.repeat(63)}.${'a'.repeat(63)} c\noptions ndots:1 timeout:1 attempts:3\n`,
     ],
-  ])('take from the host: %s', (_, host, expected) => {
+  ])('inherits from the host: %s', (_, host, expected) => {
     expect(resolvConf('Shop', range, host)).toBe(expected);
   });
 
-  it('search no domain that is none', () => {
+  it('omits invalid search domains', () => {
     expect(resolvConf('a..b', range, '')).toBe(
       'nameserver 198.19.0.1\nnameserver 198.19.0.2\noptions ndots:1 timeout:1 attempts:3\n',
     );
@@ -180,7 +180,7 @@ describe('a shared network', () => {
   const young = service('blog_web', 2, on('blog', 2, ['web', 'news']));
   const services = [young, old, service('shop_db', 3, { names: ['db'] })];
 
-  it('has only its members. Each has the name of its LRP, and the oldest gets any other', () => {
+  it('lists only its members by LRP name, and gives contested names to the oldest', () => {
     expect(short(services).sort()).toEqual([
       '_proxy: blog_web 2, news 2, shop_web 1, store 1, web 1',
       'blog: news 2, web 2',
@@ -188,7 +188,7 @@ describe('a shared network', () => {
     ]);
   });
 
-  it('is searched after the own application', () => {
+  it("is searched after the container's own application", () => {
     const resolver = { networks: [{ name: 'Proxy' }], dnsOptions: ['ndots:2'] };
     expect(resolvConf('blog', range, 'search lan', resolver)).toContain(
       'search blog.skep.internal _proxy.skep.internal lan\noptions ndots:2 timeout:1',
@@ -199,7 +199,7 @@ describe('a shared network', () => {
   });
 });
 
-it('gives tasks and dnsrr the ready instances only', () => {
+it('resolves tasks and dnsrr names to ready instances only', () => {
   const waiting = { ...instance(1, '198.19.1.11'), ready: false };
   const before = service('db', 1, { dnsrr: true, instances: [waiting] });
   const after = { ...before, instances: [instance(0, '198.19.1.10'), waiting, instance(2, '198.19.1.12')] };

@@ -1,6 +1,6 @@
 /**
- * The names of services as text: hosts files for the two name servers of a host, and the resolv.conf of its containers.
- * Names may come from users, so only those that are host names get into a file.
+ * Generates hosts files for a host's two name servers, and resolv.conf for its containers. Names may be user input, so
+ * only valid hostnames are written.
  */
 
 import { networkOwners } from '../../api/networking/network-names.ts';
@@ -17,15 +17,15 @@ export function nameServers(range: string): readonly [string, string] {
 }
 
 export interface HostLine {
-  /** Of an application or a shared network. */
+  /** The zone of an application or shared network. */
   readonly zone: string;
   readonly name: string;
   readonly address: string;
 }
 
 /**
- * A name belongs to one service only. In an application, names that somebody chose come first, then those made from the
- * names of LRPs, each by the name of the LRP. Instances come last, below names that their service has.
+ * Assigns each name to one service. Within an application, explicit names win over names derived from LRPs, with ties
+ * broken by LRP name. Instance names are added last, under their service's names.
  */
 export function hostLines(services: readonly ListedService[]): HostLine[] {
   const sorted = services.toSorted((a, b) => (a.guid < b.guid ? -1 : 1));
@@ -69,32 +69,32 @@ export function hostsFiles(services: readonly ListedService[]): Map<string, stri
   return new Map([...zones].map(([zone, lines]) => [zone, lines.map(text).sort().join('')]));
 }
 
-/** How a container finds names, where it differs from the others of its application. */
+/** A container's own DNS settings. */
 export type Resolver = Pick<ContainerOptions, 'networks' | 'dns' | 'dnsSearch' | 'dnsOptions'>;
 
-/** Its own application comes first, so those names win. */
+/** The container's own application comes first, so its names win. */
 export const zonesOf = (application: string, { networks = [] }: Resolver): string[] => [
   applicationZone(application),
   ...networks.map(({ name }) => networkZone(name)),
 ];
 
-/** The short names for a container that cannot ask our name servers. */
+/** Returns the short names for a container that cannot use Skep's name servers. */
 export function shortNames(
   services: readonly ListedService[],
   application: string,
   resolver: Resolver,
 ): Pick<HostLine, 'name' | 'address'>[] {
   const zones = zonesOf(application, resolver);
-  // The addresses of services stay, but those of ready instances change.
+  // Use only service addresses, which are stable. The set of ready instances changes.
   const all = hostLines(services.map((service) => ({ ...service, instances: [] })));
   const lines = zones.toReversed().flatMap((zone) => all.filter((line) => line.zone === zone));
   return [...new Map(lines.map(({ name, address }) => [name, { name, address }])).values()];
 }
 
-/** The first name may be made from the name of the LRP. Aliases are always chosen. */
+/** Returns the explicit names. The first name may be derived from the LRP name, but aliases are always explicit. */
 const chosenNames = ({ names, named }: ListedService): readonly string[] => (named ? names : names.slice(1));
 
-/** Whether the names of a service are other than before. Most changes are about its instances only. */
+/** Whether a service's DNS records have changed. Most changes affect only its instances. */
 export function hasOtherNames(before: ListedService | undefined, after: ListedService): boolean {
   return before !== after && (before === undefined || namesKey(before) !== namesKey(after));
 }
@@ -112,30 +112,33 @@ const searchChars = 255;
 const searchDomains = 6;
 
 /**
- * With more dots, names would go through the whole search list first. By default a program waits 5 s before it asks the
- * second server.
+ * A higher ndots would send names through the whole search list first. By default, a resolver waits 5 s before trying
+ * the second server.
  */
 const ownOptions = ['ndots:1', 'timeout:1', 'attempts:3'] as const;
 
 /** Docker's own name server, inside each container that has a network of its own. */
 const engineServer = '127.0.0.11';
 
-/** Its own name servers, without those that it has anyway: they would ask each other. Undefined: it has none. */
+/**
+ * Returns the container's custom name servers, if any. Excludes Docker's and Skep's, which would cause a forwarding
+ * loop.
+ */
 export function ownServers(range: string, { dns = [] }: Resolver = {}): readonly string[] | undefined {
   const own = dns.filter((address) => address !== engineServer && !nameServers(range).includes(address));
   return own.length === 0 ? undefined : own;
 }
 
-/** Whom Docker's own server asks, in this order. It takes three. */
+/** Returns the upstreams for Docker's embedded DNS server, in order. It accepts at most three. */
 export function engineUpstreams(range: string, resolver?: Resolver): readonly string[] {
   const own = ownServers(range, resolver);
   return own === undefined ? nameServers(range) : [nameServers(range)[0], ...own].slice(0, 3);
 }
 
 /**
- * The resolv.conf of a container. From the host it takes the domains that it searches, and its options, except those
- * that `ownOptions` sets. With name servers of its own it asks Docker, which asks ours first and then those.
- * @param host the text of the host's own resolv.conf
+ * Builds a container's resolv.conf. It inherits the host's search domains and options, except those in `ownOptions`.
+ * With custom name servers, it points to Docker, which tries Skep's server first.
+ * @param host the contents of the host's resolv.conf
  */
 export function resolvConf(
   application: string,
@@ -163,7 +166,7 @@ export function resolvConf(
     (address) => `nameserver ${address}\n`,
   );
   const searched = search.length === 0 ? '' : `search ${search.join(' ')}\n`;
-  // Docker waits 4 s for a server before it asks the next one.
+  // Docker waits 4 s for a server before trying the next.
   const own = asksDocker ? ['ndots:1'] : ownOptions;
   const all = new Map([...own, ...options, ...dnsOptions].map((one) => [one.split(':')[0], one]));
   return `${servers.join('')}${searched}options ${[...all.values()].join(' ')}\n`;
@@ -176,7 +179,7 @@ export interface NameServerSettings {
   readonly names: string;
 }
 
-/** What every dnsmasq of ours is told. */
+/** Settings shared by all of Skep's dnsmasq instances. */
 export const serverLines = (addresses: readonly string[], port: number): string[] => [
   '# The agent of Skep writes this file.',
   'keep-in-foreground',
@@ -190,8 +193,9 @@ export const serverLines = (addresses: readonly string[], port: number): string[
 ];
 
 /**
- * Settings for dnsmasq. It sees changed hosts files at once. `domain-needed`: some servers do not answer questions for
- * plain names, and then musl waits 5 s for each. `bind-dynamic`: the address may come later, or go for a moment.
+ * Builds the dnsmasq config. Hosts file changes take effect immediately. `domain-needed` is set because some upstreams
+ * ignore plain names, which makes musl wait 5 s for each. `bind-dynamic` is set because the address may appear late or
+ * disappear briefly.
  */
 export function nameServerConf({ address, names }: NameServerSettings): string {
   const lines = [

@@ -38,13 +38,13 @@ test.each<[string, Partial<NetworkProbe>, string, string]>([
     'src_valid_mark=1',
   ],
   ['Docker without rules', { hasDockerRules: { found: false } }, 'network.docker', 'restart docker'],
-])('%s: one finding, with its remedy', (_what, change, id, remedy) => {
+])('%s: reports one finding with a fix', (_what, change, id, remedy) => {
   const found = networkChecks({ ...well, ...change }, true).filter(({ verdict }) => verdict !== 'ok');
   expect(found).toEqual([{ id, verdict: 'bad', value: expect.any(String), remedy: expect.any(String) }]);
   expect(found[0]?.remedy).toContain(remedy);
 });
 
-test('one silent name server is a warning, and what is unknown is no finding', () => {
+test('warns about one unresponsive name server, and marks failed probes as unknown', () => {
   const probe = { ...well, silentNames: { found: ['198.19.0.2'] }, hasRules: { missing: 'nft says: no' } };
   const found = networkChecks(probe, true).filter(({ verdict }) => verdict !== 'ok');
   expect(found.map(({ id, verdict }) => [id, verdict])).toEqual([
@@ -53,7 +53,7 @@ test('one silent name server is a warning, and what is unknown is no finding', (
   ]);
 });
 
-test('a kernel that cannot bind containers to their addresses is a warning, with its words and the way out', () => {
+test('warns with the nft error and a fix if the kernel cannot bind container addresses', () => {
   expect(bindingChecks(undefined)).toEqual([]);
   expect(bindingChecks('nft says: Operation not supported')).toEqual([
     {
@@ -67,7 +67,7 @@ test('a kernel that cannot bind containers to their addresses is a warning, with
   ]);
 });
 
-test('while services are off, only what may be the reason counts', () => {
+test('checks only the prerequisites while service networking is off', () => {
   const probe = { ...well, hasRules: { found: false }, missing: { found: ['nft'] } };
   expect(networkChecks(probe, false).map(({ id, verdict }) => [id, verdict])).toEqual([
     ['network.programs', 'bad'],

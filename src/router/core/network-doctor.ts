@@ -1,11 +1,11 @@
-/** What the doctor says about names and addresses of services on a host, from the facts of kernel/network-probe.ts. */
+/** The doctor's service networking checks, based on the results of kernel/network-probe.ts. */
 
 import { asked, type Check, check, type Found } from '../../api/status/doctor-shapes.ts';
 import { isIpv4 } from '../../model/ip.ts';
 import { ipv4Overlaps, ipv4Range } from '../../model/ipv4-range.ts';
 import { nameServers } from './names.ts';
 
-/** A chain of the kernel's rules through which every packet goes. */
+/** An nftables base chain. */
 export interface Chain {
   readonly family: string;
   readonly table: string;
@@ -19,11 +19,11 @@ export interface NetworkProbe {
   readonly foreignRoutes: Found<readonly string[]>;
   /** Whether the rules of Skep are in the kernel. */
   readonly hasRules: Found<boolean>;
-  /** Whether the routing rules are there that keep other machines from containers when those rules are flushed. */
+  /** Whether the routing rules exist that shield containers from other machines if the nftables rules are flushed. */
   readonly hasRouting: Found<boolean>;
   /** Name servers of this host that do not answer. */
   readonly silentNames: Found<readonly string[]>;
-  /** Chains of somebody else that drop what nobody accepts, with all rules of their tables. */
+  /** Third-party chains with a drop policy, each with all the rules of its table. */
   readonly dropping: Found<readonly (Chain & { readonly rules: string })[]>;
   readonly sourceCheck: Found<{ readonly isOn: boolean; readonly minds: boolean }>;
   /** Whether the rules of Docker are in the kernel. */
@@ -38,7 +38,7 @@ export function bindingChecks(unbound: string | undefined): Check[] {
   return [check('network.binding', 'warn', what, remedy)];
 }
 
-/** @param isOn whether the agent uses the rules. If not, only what may keep it from that matters */
+/** @param isOn whether service networking is active. If not, only its prerequisites are checked */
 export function networkChecks(probe: NetworkProbe, isOn: boolean): Check[] {
   const before = [toolsCheck(probe), rangeCheck(probe)];
   if (!isOn) return before;
@@ -123,7 +123,7 @@ const firewallCheck = ({ dropping, range }: NetworkProbe): Check =>
     );
   });
 
-/** By the mark of the connections that Skep lets through, or by the addresses of the name servers. */
+/** True if a rule accepts Skep's connection mark or the name server addresses. */
 export function letsServicesPass(rules: string, range: string): boolean {
   const servers = nameServers(range).map(ipv4Range);
   const isOurs = (text: string): boolean => {

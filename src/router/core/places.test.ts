@@ -23,11 +23,11 @@ describe('the network of an application', () => {
   const plan = (application: string, present: Parameters<typeof planNetwork>[3] = [], containers = 250) =>
     planNetwork(application, range, containers, present);
 
-  test('has a name, an interface and a subnet of the upper half of the range', () => {
+  test('gets a name, an interface and a subnet in the upper half of the range', () => {
     expect(plan('shop')).toEqual({ ...shop, subnet: '198.19.128.0/24' });
   });
 
-  test('shares none of them with another network, whoever made that', () => {
+  test('avoids the names, interfaces and subnets of all existing networks', () => {
     const others = [
       { name: 'skep-shop', subnets: ['198.19.128.0/25', '10.0.0.0/8'], bridge: 'skep-1' },
       { name: 'skep-shop-2', subnets: ['198.19.129.7/32'], bridge: 'skep-3' },
@@ -47,17 +47,17 @@ describe('the network of an application', () => {
     [6, 28],
     [253, 24],
     [10_000, 24],
-  ])('of a host that may run %i containers is a /%i', (containers, bits) => {
+  ])('on a host that may run %i containers is a /%i', (containers, bits) => {
     expect(plan('shop', [], containers)?.subnet).toBe(`198.19.128.0/${bits}`);
   });
 
-  test('does not exist when the range is full', () => {
+  test('cannot be planned when the range is exhausted', () => {
     expect(plan('shop', [{ name: 'x', subnets: ['198.19.0.0/16'] }])).toBeUndefined();
   });
 });
 
 describe('addresses', () => {
-  /** The address that each one got. */
+  /** Adds each container to the network and returns the assigned addresses. */
   function enterAll(
     room: Room | undefined,
     ...guids: readonly string[]
@@ -76,7 +76,7 @@ describe('addresses', () => {
     expect(full).toBeUndefined();
   });
 
-  test('are given again as late as possible', () => {
+  test('are reused as late as possible', () => {
     const [room] = enterAll(openRoom(shop, [], 0), 'a', 'b', 'c');
     const left = settle(
       settle(room!, [resident('a', 2), resident('b', 3), resident('c', 4)], 1),
@@ -86,28 +86,28 @@ describe('addresses', () => {
     expect(enterAll(left, 'd', 'e', 'f', 'g')[1]).toEqual([at(5), at(6), at(3), at(4)]);
   });
 
-  test('go on after the newest container when the agent has restarted', () => {
+  test('continue after the newest container following an agent restart', () => {
     const room = openRoom(shop, [resident('a', 6), resident('b', 3)], 0);
     expect(enterAll(room, 'c', 'd', 'e')[1]).toEqual([at(4), at(5), at(2)]);
   });
 
-  test('change when a container asks again, because the last one did not work', () => {
+  test('change when a container retries after a failure', () => {
     expect(enterAll(openRoom(shop, [], 0), 'a', 'a')[1]).toEqual([at(2), at(3)]);
   });
 
-  test('stay taken until the cell has told of the new container, but not for ever', () => {
+  test('stay reserved for an unreported container until a timeout', () => {
     const [room] = enterAll(openRoom(shop, [], 0), 'a');
     expect(settle(room!, [], 179_999)).toBe(room);
     expect(settle(room!, [], 180_000).guests.size).toBe(0);
   });
 
-  test('of other networks do not matter', () => {
+  test('on other networks are ignored', () => {
     const room = openRoom(shop, [], 0);
     expect(settle(room, [{ ...resident('a', 2), network: 'bridge' }], 1)).toBe(room);
   });
 });
 
-test('a network is idle when nobody has been there for an hour', () => {
+test('a network is idle after being empty for an hour', () => {
   const hour = 3_600_000;
   const used = settle(openRoom(shop, [], 0), [resident('a', 2)], 1);
   expect(isIdle(used, 9 * hour)).toBe(false);
@@ -115,7 +115,7 @@ test('a network is idle when nobody has been there for an hour', () => {
   expect([isIdle(left, hour), isIdle(left, hour + 5)]).toEqual([false, true]);
 });
 
-test('a network of another range is not used any more', () => {
+test('detects a network outside the current range', () => {
   const room = openRoom(shop, [], 0);
   expect([range, '10.7.0.0/16'].map((one) => isInRange(room, one))).toEqual([true, false]);
 });
@@ -127,16 +127,16 @@ describe('the containers of a network are all bound to their addresses, or none 
   const guestOf = (room: Room, request: Parameters<typeof enter>[3]) =>
     enter(room, 'new', 0, request)?.guests.get('new');
 
-  test('a newcomer is bound in an empty network, and among bound ones', () => {
+  test('binds a new container in an empty or bound network', () => {
     for (const room of [openRoom(shop, [], 0), bound]) expect(guestOf(room, { mac })?.mac).toBe(mac);
   });
 
-  test('it joins those of an older release unbound, unless it needs the binding', () => {
+  test("joins an older release's containers unbound, unless binding is required", () => {
     expect(guestOf(older, { mac })).toEqual({ address: at(3), newSince: 0 });
     expect(guestOf(older, { mac, needsBinding: true })).toBeUndefined();
   });
 
-  test('a host that cannot bind keeps it away from bound ones', () => {
+  test('a host that cannot bind keeps new containers out of bound networks', () => {
     expect(guestOf(bound, {})).toBeUndefined();
     expect(guestOf(older, { needsBinding: true })?.address).toBe(at(3));
   });

@@ -1,6 +1,6 @@
 /**
- * Chooses networks and addresses for containers. Each application has a network of its own on each host, so the
- * interface says who asks. A freed address waits for as long as possible before another container gets it.
+ * Allocates networks and addresses for containers. Each application has its own network on each host, so the interface
+ * identifies the caller. Freed addresses are reused as late as possible.
  */
 import {
   type Ipv4Range,
@@ -15,7 +15,7 @@ import {
 /** A network that Skep has made for one application. */
 export interface AppNetwork {
   readonly name: string;
-  /** Or a compartment of it, such as `shop/backend+frontend/`. */
+  /** The application, or one of its compartments, such as `shop/backend+frontend/`. */
   readonly application: string;
   /** Such as 198.19.128.0/24. The gateway has its first address. */
   readonly subnet: string;
@@ -23,30 +23,30 @@ export interface AppNetwork {
   readonly bridge: string;
 }
 
-/** A network that somebody else has made. */
+/** A network that Skep did not create. */
 export interface OtherNetwork {
   readonly name: string;
-  /** Of IPv4. */
+  /** IPv4 only. */
   readonly subnets: readonly string[];
   readonly bridge?: string | undefined;
 }
 
 interface Guest {
   readonly address: string;
-  /** Absent: it is not bound to its addresses. */
+  /** Undefined if the container is not bound to its addresses. */
   readonly mac?: string | undefined;
-  /** When it got the address, until the cell tells of it for the first time. */
+  /** When the address was allocated. Cleared once the cell reports the container. */
   readonly newSince?: number | undefined;
 }
 
-/** A network, and who is on it. */
+/** A network and its address allocations. */
 export interface Room {
   readonly network: AppNetwork;
   /** By instance guid. */
   readonly guests: ReadonlyMap<string, Guest>;
   /** Free addresses. The one that has been free for the longest time is first. */
   readonly free: readonly string[];
-  /** Undefined: somebody is there. */
+  /** Undefined while the network has containers. */
   readonly emptySince: number | undefined;
 }
 
@@ -58,19 +58,19 @@ export interface Resident {
   readonly mac?: string | undefined;
 }
 
-/** The address of the network, the gateway, and the one for all. */
+/** The network, gateway and broadcast addresses. */
 const reserved = 3;
 const smallestBits = 29;
 /** A host may run thousands of containers, and must still have subnets for many applications. */
 const largestBits = 24;
-/** The cell tells of a container as soon as it has a place. After this time the container was never made. */
+/** The cell reports containers promptly, so one still unreported after this time was never created. */
 const unheardMs = 180_000;
-/** A network that is needed again soon is not made anew. */
+/** Empty networks are kept this long, in case they are needed again. */
 const idleMs = 3_600_000;
 
 /**
- * A network that was just made or found.
- * @param residents those on it, the newest last
+ * Initializes the allocations of a new or discovered network.
+ * @param residents its containers, newest last
  */
 export function openRoom(network: AppNetwork, residents: readonly Resident[], now: number): Room {
   const { first, bits } = ipv4Range(network.subnet);
@@ -82,7 +82,7 @@ export function openRoom(network: AppNetwork, residents: readonly Resident[], no
   return settle({ network, guests: new Map(), free, emptySince: now }, residents, now);
 }
 
-/** Compares a network with the containers of the cell. Returns the same room when nothing differs. */
+/** Reconciles allocations with the cell's containers. Returns the same object if nothing changed. */
 export function settle(room: Room, residents: readonly Resident[], now: number): Room {
   const here = residents.filter(({ network }) => network === room.network.name);
   const guests = new Map<string, Guest>();
@@ -93,10 +93,9 @@ export function settle(room: Room, residents: readonly Resident[], now: number):
 }
 
 /**
- * Gives a container the next address. If it has one already, that did not work, so it gets another. Undefined when no
- * address is free, or when it does not fit in: the containers of a network are all bound, or none is.
- *
- * @param mac what it gets if it is bound. Absent: this host cannot bind it
+ * Allocates the next address to a container, replacing any earlier one, which must have failed. Returns undefined if
+ * none is free, or if the network would mix bound and unbound containers.
+ * @param mac the MAC address to bind, or undefined if this host cannot bind
  */
 export function enter(
   room: Room,
@@ -131,13 +130,11 @@ function sameGuests(a: Room['guests'], b: Room['guests']): boolean {
   });
 }
 
-/** Whether the network has been empty for so long that it can go. */
+/** Whether the network has been empty long enough to be removed. */
 export const isIdle = ({ emptySince }: Room, now: number): boolean =>
   emptySince !== undefined && now - emptySince >= idleMs;
 
-/**
- * Whether the network is one of this range. The range of a cluster may change as long as it has no services.
- */
+/** Whether the network is in this range. A cluster's range can change while it has no services. */
 export const isInRange = ({ network }: Room, range: string): boolean =>
   ipv4Overlaps(containerRange(range), ipv4Range(network.subnet));
 
@@ -157,7 +154,7 @@ export function planNetwork(
 ): AppNetwork | undefined {
   const subnet = freeSubnet(containerRange(range), containers, present);
   if (subnet === undefined) return undefined;
-  // An application may have a name such as `shop-2`. So only what the network is labelled with says whose it is.
+  // Names are ambiguous, since an application can be called `shop-2`. Only a network's label identifies its owner.
   const names = new Set(present.map(({ name }) => name));
   const bridges = new Set(present.map(({ bridge }) => bridge));
   const name = `skep-${application.split(/[/+]/).filter(Boolean).join('.')}`;

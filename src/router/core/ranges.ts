@@ -1,10 +1,10 @@
-/** Ranges of addresses and ports for the rules of the kernel. They are made from numbers only, never from foreign text. */
+/** Address and port ranges for nftables rules. They are rendered from numbers, never from untrusted text. */
 import { networkRange } from '../../model/ip.ts';
 import { ipv4Range, ipv4Size, ipv4Text } from '../../model/ipv4-range.ts';
 
 export interface NumberRange {
   readonly from: number;
-  /** The last one. */
+  /** Inclusive. */
   readonly to: number;
 }
 
@@ -19,7 +19,7 @@ export function addressRange(text: string): NumberRange | undefined {
 export const addressText = ({ from, to }: NumberRange): string =>
   from === to ? ipv4Text(from) : `${ipv4Text(from)}-${ipv4Text(to)}`;
 
-/** The same numbers in as few ranges as possible. The kernel refuses sets whose ranges overlap. */
+/** Merges overlapping and adjacent ranges. The kernel rejects sets with overlaps. */
 export function mergeRanges(ranges: readonly NumberRange[]): NumberRange[] {
   const merged: { from: number; to: number }[] = [];
   for (const { from, to } of ranges.toSorted((a, b) => a.from - b.from)) {

@@ -1,6 +1,6 @@
 /**
- * The rules of the kernel as text for nft. One table has everything: `network.sh` adds the routes and addresses beside
- * it. docs/internals/architecture.md says what they are for.
+ * Generates the nftables rules, all in one table. `network.sh` adds the routes and addresses. See
+ * docs/internals/architecture.md for the design.
  */
 import { ipv4Halves, ipv4Range, ipv4RangeText } from '../../model/ipv4-range.ts';
 import { meshInterface } from '../../model/mesh.ts';
@@ -9,22 +9,22 @@ import { isOfBinding } from './binding.ts';
 import type { Difference } from './elements.ts';
 import { nameServers } from './names.ts';
 
-/** The mark of what these rules have translated, and of what they let through. packaging/network.sh has it too. */
+/** Marks connections that these rules have translated or allowed. Also defined in packaging/network.sh. */
 const ours = '0x1000';
 
-/** Nobody listens on these ports of a host. The rules lead from there to containers, for hosts of the cluster only. */
+/** Nothing listens on these host ports. The rules forward them to containers, for cluster hosts only. */
 export const exposedPorts = { from: 30_000, to: 32_767 } as const;
 
-/** The rules note for so long that another host has sent a packet to one of these ports. The doctor asks for that. */
+/** How long the rules remember a packet from another host to one of `notedPorts`. Used by the doctor. */
 export const triesKeptMs = 30_000;
 const notedPorts = [{ port: alivePort, protocol: 'tcp' }, ...triedPorts]
   .map(({ port, protocol }) => `${protocol} . ${port}`)
   .join(', ');
 
-/** Where clouds tell each machine its secrets: most of them, Alibaba, Azure, Oracle. */
+/** Cloud metadata addresses, which can expose credentials: most providers, then Alibaba, Azure and Oracle. */
 const metadata = ['169.254.0.0/16', '100.100.100.200', '168.63.129.16', '192.0.0.192'];
 
-/** Both name servers have a port of their own, so that whatever holds port 53 of the host may keep it. */
+/** Redirects DNS to the name servers' own port, so they do not conflict with whatever uses the host's port 53. */
 export function nameElements(range: string): ReadonlyMap<string, string> {
   const all = new Map<string, string>();
   for (const address of nameServers(range)) {
@@ -37,8 +37,7 @@ export function nameElements(range: string): ReadonlyMap<string, string> {
 }
 
 /**
- * Replaces everything in one transaction. Open and new connections notice nothing.
- *
+ * Replaces the whole ruleset in one transaction, without disrupting connections.
  * @param pickers see `changeSteps`
  */
 export function* fullSteps(
@@ -172,10 +171,9 @@ const sets = `  set cells { type ipv4_addr; }
 const elementsPerStep = 4_000;
 
 /**
- * What differs, as one transaction. Empty when nothing does.
- *
- * @param pickers the chains such as `tcp-3` that the kernel has. The kernel checks all rules again when it gets one, so
- * they stay. Receives the new ones.
+ * Renders the differences as one transaction, or an empty string if there are none.
+ * @param pickers the loaded chains such as `tcp-3`, updated with any new ones. They are never removed, because adding
+ * one makes the kernel revalidate all rules.
  */
 export function* changeSteps(
   differences: Iterable<Difference>,
@@ -221,7 +219,7 @@ const elementText = (verb: string, lists: ReadonlyMap<string, readonly string[]>
       `${verb} element ${isOfBinding(set) ? 'bridge' : 'ip'} skep ${set} { ${list.join(', ')} }\n`,
   );
 
-/** Written as a whole each time, which changes nothing if it is there already. */
+/** Rewrites the whole chain, so it is idempotent. */
 const chainText = (name: string, rules: readonly string[]): string =>
   [
     `add chain ip skep ${name}`,
@@ -232,8 +230,8 @@ const chainText = (name: string, rules: readonly string[]): string =>
     .join('');
 
 /**
- * `tcp-3` sends a connection to one of three instances, at random. All services with three instances share it. The
- * second rule is for a connection that comes just when the third instance goes.
+ * `tcp-3` sends a connection to one of three instances at random, and is shared by all services with three. The second
+ * rule catches connections that arrive just as the third instance is removed.
  */
 function pickerText(name: string): string {
   const [protocol = '', ...rest] = name.split('-');

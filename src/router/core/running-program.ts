@@ -16,7 +16,7 @@ export function replacedFilesIn(maps: string): string[] {
 export const versionIn = (banner: string): string =>
   /(?:version | v)(\d+\.[\d.]+)/.exec(banner)?.[1] ?? 'unknown';
 
-/** @param checkBanner judges a program that is up to date */
+/** @param checkBanner checks the version of a program whose files have not been replaced */
 export function programCheck(
   id: string,
   program: Found<RunningProgram>,

@@ -1,4 +1,4 @@
-/** What the kernel needs to know about a service, a published port, a container and a network. */
+/** Builds the nftables elements for services, published ports, containers and networks. */
 
 import type { ListedCell, ListedInstance, ListedService } from '../../api/networking/service-list.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -18,11 +18,11 @@ import { addressRange, addressText, mergeRanges } from './ranges.ts';
 /** A container of this host, from shortly before its start to its end. */
 export interface HostContainer {
   readonly instanceGuid: string;
-  /** The interface of its network. Undefined: the network is not one of ours, so the rules of the engine count. */
+  /** The network's interface. Undefined if Skep does not manage the network, in which case the engine's rules apply. */
   readonly bridge: string | undefined;
   /** Empty when it uses the network of the host. */
   readonly address: string;
-  /** Absent: it is not bound to its addresses. */
+  /** Undefined if the container is not bound to its addresses. */
   readonly mac?: string | undefined;
   /** It may not answer ARP yet. */
   readonly isStarting?: boolean | undefined;
@@ -36,7 +36,7 @@ export interface HostContainer {
   readonly isSealed?: boolean | undefined;
   /** Other applications, shared networks and inner networks whose services it may reach. */
   readonly mayReach?: readonly string[] | undefined;
-  /** Of the name server that knows its plain names. */
+  /** The port of the name server that resolves the container's plain names. */
   readonly namePort?: number | undefined;
 }
 
@@ -50,13 +50,13 @@ export interface HostNetwork {
 /** How this host sees the instances of all hosts. */
 export interface HostView {
   readonly cellId: CellId;
-  /** Where the others reach the exposed ports of this host. */
+  /** The address at which other hosts reach this host's exposed ports. */
   readonly address: string;
   readonly cells: ReadonlyMap<CellId, ListedCell>;
   readonly silent: ReadonlySet<CellId>;
   /** Containers of this host, by instance guid. */
   readonly containers: ReadonlyMap<string, HostContainer>;
-  /** Who on this host may connect to the services of an application or a shared network. */
+  /** The local callers allowed to reach the services of each application or shared network. */
   readonly callers: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -66,14 +66,14 @@ export const networkCaller = (bridge: string): string => `may-reach "${bridge}"`
 export const containerCaller = (bridge: string, address: string): string =>
   `may-also-reach "${bridge}" . ${address}`;
 
-/** Who may reach one of these may reach the service. */
+/** Returns the service's access groups. Access to any of them grants access to the service. */
 export const groupsOf = ({ application, networks = [], innerNetworks = [] }: ListedService): string[] => [
   application,
   ...innerNetworks.map((name) => innerGroup(application, name)),
   ...networks.map(({ name }) => networkZone(name)),
 ];
 
-/** The address of the service, and those of its instances. */
+/** Returns the elements for a service's address and its instances' addresses. */
 export function serviceElements(service: ListedService, view: HostView): Elements {
   const all = new Map<string, string>();
   serve(all, service.address, readyInSlotOrder(service), view);
@@ -83,7 +83,7 @@ export function serviceElements(service: ListedService, view: HostView): Element
     addresses.add(address);
     const holders = service.instances.filter((one) => one.address === address);
     const ready = holders.filter((one) => one.ready);
-    // The instances of a database look for each other before they are ready. During a replacement the ready one counts.
+    // Database instances need to reach each other before they are ready. During a replacement, prefer the ready one.
     serve(all, address, ready.length > 0 ? ready : holders, view);
   }
   for (const caller of groupsOf(service).flatMap((group) => view.callers.get(group) ?? [])) {
@@ -128,7 +128,7 @@ function serve(
   }
 }
 
-/** Where the kernel sends a connection: `ADDRESS . PORT`. Undefined: nowhere, it would be lost. */
+/** Returns the forwarding target as `ADDRESS . PORT`, or undefined if the instance is unreachable. */
 function targetOf(
   { cell, instanceGuid }: ListedInstance,
   { containerPort, hostPort, targetPort = containerPort }: ListedInstance['ports'][number],
@@ -136,7 +136,7 @@ function targetOf(
 ): string | undefined {
   if (cell === view.cellId) {
     const container = view.containers.get(instanceGuid);
-    // This host knows first that a container has ended.
+    // This host learns that a container has exited before the service list does.
     if (container === undefined) return undefined;
     if (container.address === '') return `${view.address} . ${hostPort}`;
     return isIpv4(container.address) ? `${container.address} . ${targetPort}` : undefined;
@@ -150,7 +150,7 @@ function targetOf(
 export const publishedKey = ({ protocol, hostPort }: Pick<PublishedPort, 'protocol' | 'hostPort'>): string =>
   `${protocol} . ${hostPort}`;
 
-/** A port that answers at all addresses of this host. */
+/** Returns the elements that publish a port on all of this host's addresses. */
 export function publishedElements(port: PublishedPort, service: ListedService, view: HostView): Elements {
   const all = new Map([[`published ${publishedKey(port)}`, '']]);
   const targetsOf = (instances: readonly ListedInstance[]): string[] =>
@@ -160,7 +160,7 @@ export function publishedElements(port: PublishedPort, service: ListedService, v
         .flatMap((one) => targetOf(instance, one, view) ?? []),
     );
   const ready = readyInSlotOrder(service);
-  // Only an instance of this host can see the address of the client.
+  // Prefer local instances, because only they can see the client's address.
   const here = targetsOf(ready.filter(({ cell }) => cell === view.cellId));
   const targets = here.length > 0 ? here : targetsOf(ready);
   if (targets.length > 0)
@@ -189,7 +189,7 @@ export function containerElements(container: HostContainer, host: string, subnet
     all.set(`${protocol}-endpoints ${host} . ${hostPort} . 0`, `${address} . ${containerPort}`);
   }
   if (bridge === undefined) return all;
-  // The name servers of the host would pass its questions on.
+  // A sealed container must not use the host's name servers, which would forward its queries.
   const namePort = container.namePort ?? (isSealed ? discardPort : undefined);
   if (namePort !== undefined) all.set(`name-ports "${bridge}" . ${address}`, `${namePort}`);
   const chain = isSealed ? ['goto refuse'] : egress && egressChain(egress);
@@ -198,7 +198,7 @@ export function containerElements(container: HostContainer, host: string, subnet
   return all;
 }
 
-/** Inside a network the rules have nothing to say, but its gateway is this host. */
+/** Traffic within a network is unrestricted, except to the gateway, which is this host. */
 export function networkElements({ bridge, subnet }: HostNetwork): Elements {
   const range = addressRange(subnet);
   if (range === undefined || range.to - range.from < 3) return new Map();

@@ -27,13 +27,13 @@ test.each([
   [[b, c, d], [b, c, d], 4, [b, c, d], []],
   [[b, c], [b, c], 4, [b, c], []],
   [[b], [b], 4, [b], [b]],
-])('of %j, %j are silent for %i questions', (neighbours, dumb, rounds, unanswered, believed) => {
+])('classifies neighbours %j when %j miss %i probes', (neighbours, dumb, rounds, unanswered, believed) => {
   const silence = silenceOf(neighbours, dumb, rounds);
   expect(silence.unanswered(cells())).toEqual(unanswered);
   expect(silence.believed(unanswered)).toEqual(believed);
 });
 
-test('one answer is enough, and a question that could not be asked does not count', () => {
+test('one response resets the count, and unsent probes are not counted', () => {
   const silence = silenceOf([b], [b], 3);
   silence.asked(b);
   silence.notAsked(b);
@@ -44,7 +44,7 @@ test('one answer is enough, and a question that could not be asked does not coun
   expect(silence.unanswered(cells())).toEqual([]);
 });
 
-test('a host that never answered may have a firewall, unless its agent is lost too', () => {
+test('assumes a host that never responded is firewalled, unless its agent is also lost', () => {
   const silence = new Silence();
   silence.watch([b]);
   for (let round = 0; round < 9; round++) silence.asked(b);

@@ -1,4 +1,4 @@
-/** Asks one of our name servers. */
+/** Queries one of Skep's name servers. */
 
 import { Resolver } from 'node:dns/promises';
 import { withPort } from '../../model/address.ts';
@@ -6,7 +6,7 @@ import { namePort } from '../../model/reserved-ports.ts';
 
 const timeoutMs = 500;
 
-/** A new resolver reads the settings of the host, which costs more than a question. */
+/** Cached, because creating a resolver reads the host's settings and costs more than a query. */
 const resolvers = new Map<string, Resolver>();
 
 function resolverFor(server: string): Resolver {
@@ -16,7 +16,7 @@ function resolverFor(server: string): Resolver {
   return resolver;
 }
 
-/** The addresses of a name. Undefined: nobody answers. */
+/** Resolves a name to its addresses. Returns undefined if the server does not respond. */
 export async function ask(
   address: string,
   host: string,
@@ -29,7 +29,7 @@ export async function ask(
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'ENOTFOUND' || code === 'ENODATA') return [];
-    // A resolver shortens its timeout after quick answers. So the next question uses a new resolver.
+    // A resolver shortens its timeout after fast responses, so use a fresh one for the next query.
     resolvers.delete(server);
     return undefined;
   }

@@ -1,6 +1,6 @@
 /**
- * Keeps the names of services in /etc/hosts, for programs of the host itself. Every resolver reads that file. A name
- * server in the settings of the host would also reach the containers that others start, which may not ask it.
+ * Maintains service names in /etc/hosts for programs on the host, since every resolver reads that file. Adding a name
+ * server to the host's settings would also affect unmanaged containers, which are not allowed to query it.
  */
 import { stat } from 'node:fs/promises';
 import { runShortProgram } from '../../base/short-program.ts';
@@ -10,9 +10,9 @@ const commandMs = 30_000;
 const againMs = 60_000;
 
 /**
- * Returns what looks whether the names or the file have changed, and then writes it. That rejects when the script fails.
+ * Returns a function that rewrites /etc/hosts if it or the names have changed, and rejects if the script fails.
  * @param script packaging/etc-hosts.sh
- * @param names the directory with the hosts files of the name servers
+ * @param names the directory with the name servers' hosts files
  */
 export function keepEtcHosts(script: string, names: string): (now: number) => Promise<void> {
   let seen = '';
@@ -22,7 +22,7 @@ export function keepEtcHosts(script: string, names: string): (now: number) => Pr
     waitUntil = now + againMs;
     const times = (await Promise.all([stat(hosts), stat(names)])).map(({ ctimeMs }) => ctimeMs).join();
     if (times !== seen) {
-      // The service of the agent may not write to /etc.
+      // The agent's systemd unit cannot write to /etc.
       const words = ['--quiet', '--collect', '--pipe', '/bin/sh', script, hosts, names];
       await runShortProgram('systemd-run', words, { deadlineMs: commandMs });
     }

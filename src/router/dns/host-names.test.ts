@@ -20,7 +20,7 @@ test.each([
   vi.stubEnv('PATH', `${folder}:${process.env['PATH']}`);
   vi.stubEnv('INVOCATION_ID', undefined);
   onTestFinished(() => void vi.unstubAllEnvs());
-  // It stands for the first name server, which the agent knows by the path of its settings.
+  // Stands in for the first name server, which the agent identifies by its config path.
   const server = spawn('sh', ['-c', 'echo; read -r line', join(folder, 'dns/1.conf')]);
   const ended = once(server, 'exit');
   await once(server.stdout, 'data');

@@ -1,7 +1,6 @@
 /**
- * Makes the names of services valid on this host. It writes files for two dnsmasq and for containers, and sees to it
- * that both servers answer. They outlive the agent, and one answers while the other starts again. In front of them
- * stand the servers of the views.
+ * Serves service names on this host. Writes the files for two dnsmasq servers and for containers, and keeps both
+ * servers running. They outlive the agent, and one answers while the other restarts. The view servers forward to them.
  */
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
@@ -33,13 +32,13 @@ import { allowTraversal, openDirectory, putText, readText } from './text-file.ts
 import { ViewServers, type ViewServersOptions } from './view-servers.ts';
 
 export interface HostNamesOptions {
-  /** The directory `network` in the data directory of the agent. */
+  /** The `network` directory in the agent's data directory. */
   readonly folder: string;
   /** dns-steer.sh of this release. */
   readonly steer: string;
   /** The host's own resolv.conf, if not /etc/resolv.conf. */
   readonly hostConf?: string | undefined;
-  /** etc-hosts.sh of this release. Absent: the host itself does not learn the names. */
+  /** This release's etc-hosts.sh. If undefined, service names are not added to the host's /etc/hosts. */
   readonly etcHosts?: string | undefined;
   readonly releasePort: ViewServersOptions['releasePort'];
   readonly clock: Clock;
@@ -50,9 +49,9 @@ export interface HostNamesOptions {
 
 const lookMs = 2_000;
 const filesLookMs = 30_000;
-/** What could not be started is tried again after this time. */
+/** Retry delay after a failed start. */
 const againMs = 20_000;
-/** A busy host may miss an answer now and then. */
+/** A busy host may occasionally miss a query. */
 const missesMax = 3;
 
 interface Watched {
@@ -60,7 +59,7 @@ interface Watched {
   readonly conf: string;
   readonly server: NameServer;
   readonly updates: UpdateWatcher;
-  /** Passes in a row without an answer. */
+  /** Consecutive passes without a response. */
   misses: number;
   /** Not tried again before this time. */
   waitUntil: number;
@@ -78,11 +77,11 @@ export class HostNames implements Names {
   readonly #loop: Loop;
   #list: ServiceNames | undefined;
   #plain: PlainNames = new Map();
-  /** Writes take turns. */
+  /** Serializes writes. */
   #writing: Promise<void> = Promise.resolve();
-  /** The files of the name servers were right for this range. They are read again at `until`. */
+  /** The range for which the name servers' files were last verified. They are checked again at `until`. */
   #well = { range: '', until: 0 };
-  /** Which of the two name servers the last pass asked: 0 or 1. */
+  /** Which name server the last pass queried: 0 or 1. */
   #asked = 0;
   #keepsOldNames: Promise<boolean> | undefined;
   #diskFailure: string | undefined;
@@ -202,7 +201,7 @@ export class HostNames implements Names {
 
   async #dropOldNames(): Promise<void> {
     if (!(await this.#isOld())) return;
-    // One that does not run reads the files when it starts.
+    // A stopped server reads the files when it starts.
     for (const { server } of this.#servers) await server.reread().catch(() => undefined);
   }
 
@@ -233,7 +232,7 @@ export class HostNames implements Names {
     }
   }
 
-  /** While all is well, it is enough to ask the servers in turn. Each stands in for the other. */
+  /** While both are healthy, queries one server per pass. That is enough, since each covers for the other. */
   async #isWell(range: string): Promise<boolean> {
     const { range: before, until } = this.#well;
     if (range !== before || this.#options.clock.monotonic() >= until) return false;
@@ -245,7 +244,7 @@ export class HostNames implements Names {
     const { folder } = this.#options;
     await openDirectory(folder);
     await openDirectory(join(folder, 'dns'));
-    // The name servers are no root, and the data directory may be closed to others.
+    // The name servers do not run as root, and the data directory may be private.
     await allowTraversal(dirname(folder));
   }
 
@@ -262,7 +261,7 @@ export class HostNames implements Names {
       this.#well = { range, until: clock.monotonic() + filesLookMs };
   }
 
-  /** Starts a server that does not answer, and one whose settings are new, but never both at once. */
+  /** Restarts a server that is unresponsive or has a new config, without taking both servers down at once. */
   async #lookAfter(one: Watched, address: string, text: string): Promise<void> {
     const { clock, log } = this.#options;
     const used = one.conf.replace(/\.conf$/, '.used');
@@ -290,7 +289,7 @@ export class HostNames implements Names {
     }
   }
 
-  /** Whether it answers, and knows our names. */
+  /** Whether the server responds and resolves Skep's names. */
   async #answers(address: string): Promise<boolean> {
     const sample = this.#names.sample;
     const found = await this.#query(address, sample?.host ?? serviceZone);

@@ -1,6 +1,6 @@
 /**
- * The name servers as processes. systemd has a unit for each. Without systemd the agent starts them, and they
- * outlive it. It ends only those that an agent has started.
+ * Manages name server processes. Under systemd, each has a unit. Otherwise the agent starts them detached, and only
+ * stops those that an agent started.
  */
 import { spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
@@ -10,23 +10,23 @@ import { messageOf } from '../../base/core/errors.ts';
 import { runShortProgram } from '../../base/short-program.ts';
 
 export interface NameServer {
-  /** Starts it, unless it runs. Rejects with the reason when that fails. */
+  /** Starts the server unless it is running. Rejects with the reason on failure. */
   start(): Promise<void>;
-  /** Starts it again with its new settings. If it is one of the two, the other one gets its questions meanwhile. */
+  /** Restarts the server with its new config. Meanwhile, a main server's queries go to the other one. */
   restart(): Promise<void>;
-  /** It forgets all names, and reads their files again. */
+  /** Clears the server's names and reloads them from its files. */
   reread(): Promise<void>;
   stop(): Promise<void>;
-  /** Undefined: it is not running. */
+  /** Returns undefined if the server is not running. */
   pid(): Promise<number | undefined>;
 }
 
 export interface NameServerOptions {
   /** 1 or 2 for the two servers of the host, or the port of the server of a view. */
   readonly which: number;
-  /** Its settings, and beside them what belongs to its process. */
+  /** Path of the config file. The PID and log files are stored next to it. */
   readonly conf: string;
-  /** dns-steer.sh, which leads the questions for one server to the other, and the directory that it reads. */
+  /** dns-steer.sh, which redirects one server's queries to the other, and the directory that it reads. */
   readonly steer: { readonly script: string; readonly folder: string };
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -47,7 +47,7 @@ const withSbin = () => ({
   PATH: `${process.env['PATH'] ?? ''}:/usr/local/sbin:/usr/sbin:/sbin`,
 });
 
-/** Before version 2.88, dnsmasq adds the names of a changed file, and keeps the old ones. If in doubt, it does. */
+/** True for dnsmasq before 2.88, which keeps old names when a hosts file changes. Assumed if the version is unknown. */
 export async function keepsOldNames(): Promise<boolean> {
   const { stdout } = await runShortProgram('dnsmasq', ['--version'], {
     env: withSbin(),
@@ -129,7 +129,7 @@ export function detachedNameServer(options: NameServerOptions): NameServer {
     async restart() {
       if ((await ours()) === undefined) return await start();
       const lead = (to: number): Promise<void> =>
-        // Without rules there is nothing to lead.
+        // Fails harmlessly if no rules are loaded.
         run('sh', [steer.script, steer.folder, `${which}`, `${to}`]).catch(() => undefined);
       await lead(3 - which);
       await stop();
@@ -146,7 +146,7 @@ interface Silent extends Pick<NameServerOptions, 'conf' | 'clock' | 'signal'> {
   answers(): Promise<boolean>;
 }
 
-/** Starts a server, and waits for its answer. Rejects with the reason when none comes. */
+/** Starts a server and waits until it responds. Rejects with the reason if it does not. */
 export async function bringUp({ server, conf, isNew, answers, clock, signal }: Silent): Promise<void> {
   const comes = async (): Promise<boolean> => {
     const until = clock.monotonic() + answerMs;
@@ -157,12 +157,12 @@ export async function bringUp({ server, conf, isNew, answers, clock, signal }: S
     return false;
   };
   if (!isNew) await server.start();
-  // One that runs and still does not know our names has lost sight of their directory, or hangs.
+  // A running server that still cannot resolve our names is hung, or has lost its watch on their directory.
   if (isNew || !(await comes())) await server.restart();
   if (!(await comes())) throw new Error((await lastWords(conf)) || 'it is not responding');
 }
 
-/** What dnsmasq says before it serves is in a file beside its settings. Later it writes to the log of the system. */
+/** dnsmasq's startup errors go to a file next to its config. Once running, it logs to syslog. */
 async function launch(conf: string): Promise<number> {
   const said = openSync(conf.replace(/\.conf$/, '.log'), 'w');
   try {
@@ -180,13 +180,13 @@ async function launch(conf: string): Promise<number> {
   }
 }
 
-/** Why it does not answer, in its own words; empty when it said nothing. */
+/** Returns the last line of dnsmasq's startup log, or an empty string. */
 async function lastWords(conf: string): Promise<string> {
   const text = await readFile(conf.replace(/\.conf$/, '.log'), 'utf8').catch(() => '');
   return text.trim().split('\n').at(-1) ?? '';
 }
 
-/** For a trouble: what the operator must know about a server that could not be started. */
+/** Formats a start error for the host's problem report. */
 export function startFailure(error: unknown): string {
   const { code, stderr } = error as { readonly code?: unknown; readonly stderr?: unknown };
   if (code === 'ENOENT') return 'dnsmasq is not installed';

@@ -13,18 +13,18 @@ export interface KnownName {
 export class NamesDirectory {
   readonly #path: string;
   #services: ReadonlyMap<string, ListedService> = new Map();
-  /** What is on the disk. Undefined while that is not known. */
+  /** The file contents on disk, or undefined if unknown. */
   #texts: ReadonlyMap<string, string> | undefined;
 
   constructor(path: string) {
     this.#path = path;
   }
 
-  /** Returns whether a file may have changed. Rejects when the disk refuses one. Then call it again. */
+  /** Returns whether a file may have changed. Rejects if a write fails, in which case the caller should retry. */
   async write(services: readonly ListedService[]): Promise<boolean> {
     if (this.#texts !== undefined && !this.#differs(services)) return false;
     const texts = this.#texts ?? (await this.#look());
-    // After a failure nobody knows what is there.
+    // If a write fails, the state on disk is unknown.
     this.#texts = undefined;
     const wanted = hostsFiles(services);
     for (const [name, text] of wanted) {
@@ -48,7 +48,7 @@ export class NamesDirectory {
     return services.some((service) => hasOtherNames(this.#services.get(service.guid), service));
   }
 
-  /** One of the names, to try the servers with. */
+  /** A known name for probing the servers. */
   get sample(): KnownName | undefined {
     const [text = ''] = this.#texts?.values() ?? [];
     const [address, host] = text.slice(0, text.indexOf('\n')).split(' ');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ResolvFiles } from './resolv-files.ts';
 
-test('each container has a file that no user of the host reaches, until a while after its end', async () => {
+test("keeps each container's file in a private directory until a while after it exits", async () => {
   const top = mkdtempSync(join(tmpdir(), 'skep-resolv-'));
   onTestFinished(() => rmSync(top, { recursive: true }));
   const folder = join(top, 'containers');

@@ -1,4 +1,4 @@
-/** The resolv.conf of each container. It may write to it, as under Docker, so no two share one. */
+/** Manages each container's resolv.conf. Containers can write to it, as under Docker, so files are never shared. */
 import { chmod, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -14,7 +14,10 @@ export class ResolvFiles {
     this.#folder = folder;
   }
 
-  /** Returns its path. It need not survive a power cut, because the container does not. */
+  /**
+   * Writes the file and returns its path. No sync is needed, since the container would not survive a power failure
+   * either.
+   */
   async write(instanceGuid: string, text: string): Promise<string> {
     // A container could turn its file into a set-uid program, so users of the host must not reach it.
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
@@ -25,7 +28,10 @@ export class ResolvFiles {
     return path;
   }
 
-  /** A file goes at the second sweep after its container. The engine mounts it again to read the result of a task. */
+  /**
+   * Deletes a file on the second sweep after its container is gone, because the engine mounts it again to read a task's
+   * result.
+   */
   async sweep(now: number, containers: readonly { readonly instanceGuid: string }[]): Promise<void> {
     if (now < this.#sweepAt) return;
     this.#sweepAt = now + sweepMs;

@@ -1,13 +1,16 @@
-/** Files that name servers and containers read. Their modes are set by hand, because the agent creates private files. */
+/**
+ * Writes files that name servers and containers read. Modes are set explicitly, because the agent's files are private
+ * by default.
+ */
 
 import { chmod, mkdir, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { writeDurably } from '../../base/durable.ts';
 
-/** Writes take turns, so that each compares with what the one before it wrote. */
+/** Serializes writes, so each compares against the previous one's result. */
 let turn: Promise<unknown> = Promise.resolve();
 
-/** Replaces a file in one step, unless it has this text already. Returns whether it did. */
+/** Atomically replaces a file if its content differs. Returns whether it was written. */
 export function putText(path: string, text: string): Promise<boolean> {
   const written = turn.then(() => replace(path, text));
   turn = written.catch(() => undefined);
@@ -16,7 +19,7 @@ export function putText(path: string, text: string): Promise<boolean> {
 
 async function replace(path: string, text: string): Promise<boolean> {
   if ((await readText(path)) === text) return false;
-  // Name servers pass over files that begin with a dot.
+  // dnsmasq ignores dotfiles.
   const draft = join(dirname(path), `.${basename(path)}.new`);
   await writeDurably(path, text, { mode: 0o644, draft });
   return true;
@@ -30,7 +33,7 @@ export async function readText(path: string): Promise<string | undefined> {
   });
 }
 
-/** Makes a directory that everybody may read. */
+/** Creates a world-readable directory. */
 export async function openDirectory(path: string): Promise<void> {
   await mkdir(path, { recursive: true });
   await chmod(path, 0o755);

@@ -41,7 +41,7 @@ function setUp() {
   return { world, views };
 }
 
-test('a server that cannot start again leaves the rules, is named, and comes back', async () => {
+test('withdraws and reports a server that cannot restart, and recovers it later', async () => {
   const { world, views } = setUp();
   await views.settled(shop);
   world.running.clear();
@@ -58,7 +58,7 @@ test('a server that cannot start again leaves the rules, is named, and comes bac
   expect([[views.portOf(shop)], views.failure, world.changes]).toEqual([[...world.running], undefined, 3]);
 });
 
-test('a server ends ten minutes after its last container, and leaves no file', async () => {
+test('stops a server ten minutes after its last container, and removes its files', async () => {
   const { world, views } = setUp();
   await views.settled(shop);
   views.serve(range, [], new Map());

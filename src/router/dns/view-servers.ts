@@ -1,6 +1,6 @@
 /**
- * Runs a dnsmasq for each view that containers of this host have. They outlive the agent, and the next one knows them by
- * their settings. While a view has no server, the two name servers answer its containers, who then need their search list.
+ * Runs one dnsmasq per view in use on this host. They outlive the agent, and the next agent identifies them by their
+ * configs. If a view has no server, its containers use the two main name servers and depend on their search list.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -23,16 +23,16 @@ import { bringUp, type NameServer, startFailure } from './name-server.ts';
 import { putText } from './text-file.ts';
 
 export interface ViewServersOptions {
-  /** For their settings and files. */
+  /** The directory for the servers' configs and data files. */
   readonly folder: string;
   serverAt(port: number, conf: string): NameServer;
   /** Whether the server at this port answers, and has read its files. */
   answersAt(port: number): Promise<boolean>;
-  /** Whether this dnsmasq can keep a name to itself without the names below it. */
+  /** Whether this dnsmasq can treat a name as local while still forwarding its subdomains. */
   hasWildcards(): Promise<boolean>;
-  /** Moves the last clients off a replaced server. False: the rules still use its port. */
+  /** Moves the last clients off a replaced server. Returns false if the rules still use its port. */
   releasePort(port: number): Promise<boolean>;
-  /** `portOf` or `failure` may differ. */
+  /** Called when `portOf` or `failure` may have changed. */
   changed(): void;
   readonly clock: Clock;
   readonly log: Log;
@@ -45,13 +45,13 @@ interface Wanted extends ViewFiles {
 
 interface Served {
   readonly key: string;
-  /** Undefined: it has no server. */
+  /** Undefined if the view has no server. */
   port: number | undefined;
-  /** It answered last time. That of an earlier agent counts until it is asked, so that the rules stay as they are. */
+  /** Whether the last probe succeeded. An adopted server is assumed to be up, so the rules do not change. */
   isUp: boolean;
-  /** What it has read. */
+  /** The hosts file content that the server has loaded. */
   hosts: string | undefined;
-  /** When it is asked next, or tried again. */
+  /** Time of the next probe or retry. */
   dueAt: number;
   wantedAt: number;
   failure: string | undefined;
@@ -61,7 +61,7 @@ interface Served {
 
 const askMs = 30_000;
 const againMs = 20_000;
-/** A task that runs every few minutes finds its server again. */
+/** Idle servers are kept this long, so a task that runs every few minutes can reuse one. */
 const idleMs = 600_000;
 /** How long a replaced server has to finish its queries. */
 const drainMs = 5_000;
@@ -89,7 +89,7 @@ export class ViewServers {
     }
   }
 
-  /** Undefined: no server answers for this view. */
+  /** Returns undefined if the view has no working server. */
   portOf({ key }: View): number | undefined {
     const one = this.#served.get(key);
     return one?.isUp === true ? one.port : undefined;
@@ -117,7 +117,7 @@ export class ViewServers {
     await this.#served.get(key)?.turn;
   }
 
-  /** Starts what has ended, and ends what nobody needs. Never rejects. */
+  /** Restarts dead servers and stops unused ones. Never rejects. */
   async look(): Promise<void> {
     await Promise.all([...this.#served.values()].map((one) => this.#inTurn(one)));
     await this.#stopDrained();
@@ -220,7 +220,7 @@ export class ViewServers {
     const isNew = await putText(conf, viewConf(view, this.#range, port, paths));
     const answers = (): Promise<boolean> => answersAt(port);
     if (isNew || !(await answers())) await bringUp({ ...this.#options, server, conf, answers, isNew });
-    // Only now, because SIGHUP would end a server that is just starting.
+    // Reload only after the server responds, because SIGHUP would kill it during startup.
     if (!isNew && hosts !== one.hosts) await server.reread();
     Object.assign(one, { isUp: true, hosts, failure: undefined, dueAt: clock.monotonic() + askMs });
   }
@@ -233,7 +233,7 @@ export class ViewServers {
     one.failure = `the DNS server for ${one.key} failed: ${reason}`;
     one.dueAt = clock.monotonic() + againMs;
     one.hosts = undefined;
-    // A server that still answers is better than none, as when the disk is full.
+    // Keep a server that still responds, for example when a full disk prevented its update.
     if (one.port !== undefined && (await answersAt(one.port))) return;
     await this.#end(one).catch(() => undefined);
   }

@@ -45,7 +45,7 @@ const [a, b] = [
   { name: 'b', address: '10.0.0.2' },
 ];
 
-test('a host removes nothing before it knows the others, keeps one that is away, and drops one that has left', async () => {
+test('removes no rules until peers are known, keeps offline peers and drops removed ones', async () => {
   const { clock, world } = start();
   for (const listed of [undefined, [a, b], [a, { name: 'b' }], undefined, [a]]) {
     world.listed = listed;
@@ -54,7 +54,7 @@ test('a host removes nothing before it knows the others, keeps one that is away,
   expect(world.calls).toEqual(['admit', 'keep tcp,7400-7402,10.0.0.2', 'keep']);
 });
 
-test('a host that a restored store does not know can return, and be removed then', async () => {
+test('lets a host unknown to a restored store rejoin, and removes it if it later leaves', async () => {
   const { clock, world } = start({ peers: [{ ...b, epoch: 0 }], routePorts: [] });
   world.epoch = 1;
   for (const listed of [[a], [a, b]]) {
@@ -67,7 +67,7 @@ test('a host that a restored store does not know can return, and be removed then
   expect(world.calls.at(-1)).toBe('keep');
 });
 
-test('after a restart without servers, the other hosts and the clients of routes stay in', async () => {
+test('keeps admitting peers and route clients after a restart without servers', async () => {
   const first = start();
   first.world.listed = [a, b];
   first.keeper.open([443]);
@@ -77,7 +77,7 @@ test('after a restart without servers, the other hosts and the clients of routes
   expect(world.calls).toEqual(Array(2).fill('keep tcp,7400-7402,10.0.0.2 tcp,443,any'));
 });
 
-test('a route is not in force before its port is open, and a failure is a problem until it ends', async () => {
+test("reports a gap until a route's port is open, and a problem while the firewall fails", async () => {
   const { clock, world, keeper } = start();
   await clock.advance(5_000);
   world.failure = 'ufw refuses';

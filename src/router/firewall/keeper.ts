@@ -1,4 +1,4 @@
-/** Keeps Skep's rules in the host's ufw or firewalld as the hosts of the cluster and the routes need them. */
+/** Keeps Skep's ufw or firewalld rules in sync with the cluster's hosts and routes. */
 import type { PeerList } from '../../api/hosts/peer-routes.ts';
 import type { EdgeGap } from '../../api/routes/edge-shapes.ts';
 import { messageOf } from '../../base/core/errors.ts';
@@ -14,14 +14,14 @@ export interface FirewallOptions
   readonly name: string;
   readonly memory: FirewallMemory;
   remember(memory: FirewallMemory): Promise<void>;
-  /** Asks the servers. */
+  /** Fetches the peer list from the servers. */
   peers(): Promise<PeerList>;
   /** Runs packaging/firewall.sh. */
   change(words: readonly string[]): Promise<void>;
 }
 
 const askEveryMs = 10_000;
-/** Brings back what somebody has deleted, and ends the rules for a host that never joined. */
+/** The periodic check restores deleted rules, and removes those for hosts that never joined. */
 const checkEveryMs = 5 * 60_000;
 
 export class FirewallKeeper implements RouteGate {
@@ -40,7 +40,7 @@ export class FirewallKeeper implements RouteGate {
     this.#saved = JSON.stringify(options.memory);
     const loop = (name: string, everyMs: number, pass: () => Promise<void>): Loop =>
       startLoop({ ...options, name, everyMs, pass, isOnBeat: true, debounceMs: 0, maxDelayMs: 0 });
-    // Two loops, so that a silent server does not hold up a new route.
+    // Use two loops, so an unresponsive server does not delay a new route.
     this.#rules = loop('firewall', checkEveryMs, () => this.#apply());
     this.done = Promise.all([this.#rules.done, loop('firewall-peers', askEveryMs, () => this.#ask()).done]);
   }
@@ -66,7 +66,7 @@ export class FirewallKeeper implements RouteGate {
     this.#rules.hurry();
   }
 
-  /** Without an answer the rules stay as they are. Other parts of the agent say why the servers are silent. */
+  /** Leaves the rules unchanged if no server responds. Other parts of the agent report that outage. */
   async #ask(): Promise<void> {
     const { name, mesh } = this.#options;
     const listed = await this.#options.peers().catch(() => undefined);

@@ -1,4 +1,4 @@
-/** Makes keepalived and the kernel follow the duties of this host, and reports which addresses it holds. */
+/** Configures keepalived and the kernel for this host's assigned addresses, and reports which it holds. */
 import { readFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -41,9 +41,9 @@ const requestSchema = z.object({ duties: z.array(addressDutySchema), proxy: prox
 type AddressRequest = z.infer<typeof requestSchema>;
 
 const pace = { everyMs: 1_000, debounceMs: 0, maxDelayMs: 0 };
-/** Somebody may have flushed the rules or changed the interfaces. */
+/** Refresh interval, in case the rules were flushed or the interfaces changed. */
 const renewMs = 30_000;
-/** For so long after a planned move, open connections stay with this host. */
+/** How long open connections stay on this host after a planned move. */
 const finishMs = 600_000;
 
 export class AddressKeeper implements Addresses {
@@ -51,7 +51,7 @@ export class AddressKeeper implements Addresses {
   readonly #options: AddressKeeperOptions;
   readonly #keepalived: Keepalived;
   readonly #updates: UpdateWatcher;
-  /** The next agent continues with it, even if no server answers. */
+  /** Lets a restarted agent resume even if no server responds. */
   readonly #requestFile: string;
   #desired: AddressRequest;
   /** Runs only while there are duties. */
@@ -60,7 +60,7 @@ export class AddressKeeper implements Addresses {
   #renewAt = 0;
   #network: HostNetwork | undefined;
   #rules: string | undefined;
-  /** What keepalived was told to hold. */
+  /** The addresses that keepalived is configured to hold. */
   #offered: readonly LinkedDuty[] = [];
   readonly #finishAt = new Map<string, number>();
 
@@ -111,7 +111,7 @@ export class AddressKeeper implements Addresses {
     return startLoop({ ...this.#options, ...pace, name: 'addresses', signal, pass });
   }
 
-  /** Returns whether keepalived follows the request. */
+  /** Returns whether the request was applied to keepalived. */
   async #pass(request: AddressRequest): Promise<boolean> {
     const { duties, proxy } = request;
     const { own, clock, signal } = this.#options;
@@ -171,8 +171,8 @@ export class AddressKeeper implements Addresses {
   }
 
   /**
-   * @param unable why it cannot hold any address
-   * @param flaw what is wrong although it can
+   * @param unable why this host cannot hold any address
+   * @param flaw a problem that does not prevent holding one
    */
   #reportOn(duty: AddressDuty, link: Link | string, unable?: string, flaw?: string): AddressReport {
     const { address, priority, relayTo } = duty;

@@ -22,7 +22,7 @@ interface IpInterface {
   readonly addr_info: readonly { readonly local: string; readonly prefixlen: number }[];
 }
 
-/** Also has the interfaces without a link: an address must not go to another one because a cable is out. */
+/** Includes interfaces without a link, so an unplugged cable does not move an address to another interface. */
 export async function hostNetwork(own: string, signal: AbortSignal): Promise<HostNetwork> {
   const ip = async (...words: string[]): Promise<unknown> =>
     JSON.parse(await runTool('ip', ['-4', '-json', ...words], { signal }));
@@ -49,7 +49,7 @@ export async function neighbourAt(
   return /lladdr (\S+)/.exec(await runTool('ip', ['neighbour', 'show', 'to', address], { signal }))?.[1];
 }
 
-/** The same question that keepalived asks. */
+/** Runs the same health check as keepalived. */
 export function proxyAnswers({ speaksHttp }: ProxyUse): Promise<boolean> {
   const socket = connect({ host: '127.0.0.1', port: 80, timeout: aliveMs });
   return new Promise<boolean>((resolve) => {

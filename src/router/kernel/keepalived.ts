@@ -1,4 +1,4 @@
-/** keepalived as a process. systemd has a unit for it. Without systemd the agent starts it, and it outlives the agent. */
+/** Manages the keepalived process: as a systemd unit, or else detached so that it outlives the agent. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { runTool } from './program.ts';
 export interface KeepalivedOptions {
   readonly folder: string;
   readonly hasSystemd: boolean;
-  /** Replaces a file in one step, unless it has this text already. */
+  /** Atomically replaces a file if its content differs. */
   putText(path: string, text: string): Promise<unknown>;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -22,12 +22,12 @@ export interface KeepalivedOptions {
 const unit = 'skep-address.service';
 const changeMs = 10_000;
 const pollMs = 50;
-/** keepalived ignores the order to reload while it starts. */
+/** keepalived ignores reload signals during startup. */
 const startMs = 300;
 /** A temporary keepalived exits after this long, in case the agent dies during a restart. */
 const temporarySeconds = 60;
 
-/** Undefined: it is not running. The command line is checked because pids are reused. */
+/** Returns undefined if keepalived is not running. The command line is checked because PIDs are reused. */
 export async function keepalivedPid(folder: string, which: 'main' | 'vrrp'): Promise<number | undefined> {
   const pid = Number(await readFile(join(folder, `${which}.pid`), 'utf8').catch(() => ''));
   const words = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
@@ -38,7 +38,9 @@ export class Keepalived {
   readonly #options: KeepalivedOptions;
   readonly #conf: string;
   readonly #isTemporary: boolean;
-  /** The settings that it has read. An earlier agent may have ended between writing and telling. */
+  /**
+   * The config that keepalived is known to have loaded. A previous agent may have written the file without reloading.
+   */
   #told: string | undefined;
 
   constructor(options: KeepalivedOptions, isTemporary = false) {
@@ -47,7 +49,7 @@ export class Keepalived {
     this.#conf = this.#path('keepalived.conf');
   }
 
-  /** Makes it run with these settings. It keeps the addresses that it holds. */
+  /** Starts or reloads keepalived with this config. It keeps the addresses that it holds. */
   async run(settings: string): Promise<void> {
     await this.#options.putText(this.#conf, settings);
     const pid = await this.#pid('main');
@@ -56,7 +58,7 @@ export class Keepalived {
     this.#told = settings;
   }
 
-  /** It tells the other hosts, which then take over at once. */
+  /** Stops keepalived, which notifies the other hosts so that they take over immediately. */
   async stop(): Promise<void> {
     // Without this file the unit does not start again.
     await rm(this.#conf, { force: true });
@@ -111,7 +113,7 @@ export class Keepalived {
     await clock.sleep(startMs, signal);
   }
 
-  /** As packaging/skep-address.service does. */
+  /** Starts keepalived the same way as packaging/skep-address.service. */
   async #launch(): Promise<void> {
     await this.#until('stop', async () => (await this.#pid('vrrp')) === undefined);
     const [main, vrrp] = [this.#path('main.pid'), this.#path('vrrp.pid')];

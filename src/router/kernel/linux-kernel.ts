@@ -28,13 +28,13 @@ import { deletesRoutingRule, hasRoutingRules } from './routing-rules.ts';
 import { StrandedClients } from './stranded-clients.ts';
 
 export interface KernelOptions {
-  /** Holds the rules for the next start of the host. */
+  /** Stores the rules for the next boot. */
   readonly folder: string;
   /** packaging/network.sh */
   readonly script: string;
   /**
-   * File of the systemd service that runs the script when the host starts. The agent's own service may not change settings
-   * of the kernel. Undefined, or while it is not installed: this process runs the script.
+   * The systemd unit file that runs the script at boot, since the agent's own unit cannot change kernel settings. If
+   * undefined or not installed, this process runs the script.
    */
   readonly unit: string | undefined;
   readonly clock: Clock;
@@ -110,7 +110,7 @@ export function linuxKernel(options: KernelOptions): Kernel & { readonly strande
   };
 }
 
-/** An empty transaction needs the same rights as a full one. */
+/** Probes with a no-op transaction, which needs the same privileges as a real one. */
 async function obstacle(run: RunOptions): Promise<string | undefined> {
   try {
     await runTool('ip', ['-4', 'rule', 'show'], run);
@@ -125,7 +125,7 @@ async function obstacle(run: RunOptions): Promise<string | undefined> {
   }
 }
 
-/** Throws when nft gives no answer, because that says nothing about the kernel. */
+/** Throws if nft itself cannot run, because that does not mean the kernel rejects the rules. */
 async function refusal(rules: string, run: RunOptions): Promise<string | undefined> {
   const said = await runTool('sh', ['-c', 'nft --check -f - 2>&1 || [ $? = 1 ]'], {
     ...run,
@@ -134,7 +134,7 @@ async function refusal(rules: string, run: RunOptions): Promise<string | undefin
   return /Error: (.*)/.exec(said)?.[1];
 }
 
-/** The port that discards. The kernel first asks for the address by ARP, and that answer is enough. */
+/** Sending to the discard port triggers an ARP request, and the ARP reply is all that is needed. */
 const discardPort = 9;
 
 async function greet(addresses: readonly string[]): Promise<void> {
@@ -153,7 +153,10 @@ iptables -w 5 -S INPUT
 iptables -w 5 -S DOCKER-ISOLATION-STAGE-1
 true`;
 
-/** Asks both for the table and for the rules beside it, which a firewall or a network manager may flush alone. */
+/**
+ * Checks both the nftables table and the routing and iptables rules, which a firewall or network manager may flush
+ * separately.
+ */
 async function hasRules(binds: boolean, run: RunOptions): Promise<boolean> {
   const tables = binds ? ['ip skep', 'bridge skep', 'inet skep-frames'] : ['ip skep'];
   const question = tables.map((table) => `flush chain ${table} loaded`).join('; ');
@@ -172,8 +175,8 @@ async function hasRules(binds: boolean, run: RunOptions): Promise<boolean> {
 }
 
 /**
- * Podman, and Docker with `iptables: false`, never have these rules. So a file notes which start of Docker had them,
- * also for the next agent.
+ * Podman, and Docker with `iptables: false`, never have these rules. A file therefore records which Docker run had
+ * them, and survives agent restarts.
  */
 async function hasDockerLostRules(notePath: string, run: RunOptions): Promise<boolean> {
   const start = statSync('/run/docker.pid', { throwIfNoEntry: false })?.mtimeMs.toString();
@@ -195,7 +198,7 @@ async function restartDockerIfSafe(run: RunOptions): Promise<boolean> {
   return true;
 }
 
-/** Undefined: `iptables -S` has not listed the chain. */
+/** Returns undefined if the `iptables -S` output lacks the chain. */
 function rulesOf(chain: string, listed: string): string[] | undefined {
   const lines = listed.split('\n').filter((line) => line.split(' ')[1] === chain);
   return lines.length === 0 ? undefined : lines.filter((line) => line.startsWith('-A '));
@@ -218,8 +221,8 @@ async function prepare(
 async function setUpBridges(bridges: ReadonlySet<string>, run: RunOptions): Promise<void> {
   for (const bridge of bridges) {
     if (readOptional(`/sys/class/net/${bridge}/bridge/no_linklocal_learn`) !== '0\n') continue;
-    // Link-local frames pass by the rules. If a bridge learned from them, it would send a neighbour's frames to the
-    // forger's port, where the rules drop them. An older ip does not know the option.
+    // Link-local frames bypass the rules. If a bridge learned from them, it would send a neighbour's frames to the
+    // spoofer's port, where the rules drop them. Older versions of ip lack this option.
     const words = ['link', 'set', bridge, 'type', 'bridge', 'no_linklocal_learn', '1'];
     await runTool('ip', words, run).catch(() => undefined);
   }
@@ -260,7 +263,7 @@ export async function deleteFlows(filter: readonly string[], run: RunOptions): P
   });
 }
 
-/** Flows to the same ports of other machines must stay: their answers are on the way. */
+/** Matches only local destinations. Flows to the same ports on other machines still expect replies. */
 async function earlyFilters(ports: readonly number[], run: RunOptions): Promise<string[][]> {
   const untouched = ['-p', 'udp', '-m', '0/0x1000'];
   const own = new Set(

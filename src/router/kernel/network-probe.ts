@@ -1,7 +1,4 @@
-/**
- * Finds the facts for the doctor about names and addresses of services. It only reads. Each question has a deadline, and
- * if one fails, the others still work.
- */
+/** Read-only service networking probes for the doctor. Each has its own deadline and fails independently. */
 import { readFile } from 'node:fs/promises';
 import type { Found } from '../../api/status/doctor-shapes.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
@@ -14,7 +11,7 @@ import { readDroppingChains, readRoutes } from './read-tools.ts';
 import { hasRoutingRules } from './routing-rules.ts';
 
 export interface NetworkProbeOptions {
-  /** The addresses of services. */
+  /** The service address range. */
   readonly range: string;
   /** Whether a name server answers. */
   readonly answers: (address: string) => Promise<boolean>;
@@ -25,7 +22,7 @@ export interface NetworkProbeOptions {
 export type Limits = Pick<NetworkProbeOptions, 'clock' | 'signal'>;
 
 const deadlineMs = 5_000;
-/** On a busy host, a name server that works may miss a question. */
+/** On a busy host, a healthy name server may miss a query. */
 const nameTries = 3;
 
 /** Rejects only when the signal aborts. */
@@ -102,7 +99,7 @@ async function missingPrograms(run: RunOptions): Promise<string[]> {
   return (await Promise.all(asked)).flat();
 }
 
-/** Throws when the program fails for another reason than that there is no such thing. */
+/** Returns false if the program's error matches `none`, and throws on any other failure. */
 async function isThere(
   program: string,
   args: readonly string[],

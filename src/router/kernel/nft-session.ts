@@ -1,20 +1,20 @@
 /**
- * One nft that stays. To start a program takes longer than a change of a few elements, for the agent and for the
- * program. Only short changes go this way: if anything is unusual, the caller loads all rules with an nft of its own.
+ * A persistent nft process, because spawning one costs more than a small change. Only short changes use it. If anything
+ * goes wrong, the caller loads the full ruleset with a separate nft.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 
-/** A command that changes nothing, and what it answers. It comes after a change, and so says that nft is done. */
+/** A no-op command and its expected output. Sent after each change to detect when nft has finished. */
 const question = 'describe tcp dport';
 const answer = 'inet_service';
 
 const deadlineMs = 5_000;
 const longestLine = 8_192;
-/** nft remembers all that it was told, so another one takes over now and then. */
+/** nft keeps its command history in memory, so the process is replaced after this many changes. */
 const changesMax = 1_000;
-/** After so many problems in a row, this nft is not one that can stay. */
+/** The session is disabled after this many consecutive failures. */
 const problemsMax = 3;
 
 export class NftSession {
@@ -30,13 +30,13 @@ export class NftSession {
     this.#clock = clock;
   }
 
-  /** Whether it would take this text: one command a line, and not too much. It does one thing at a time. */
+  /** Whether the session is idle and can run this text, which must be short, with one command per line. */
   takes(text: string): boolean {
     const isShort = text.length < longestLine && !text.includes('{\n');
     return isShort && this.#waiting === undefined && this.#problems < problemsMax;
   }
 
-  /** One transaction. Throws with the words of nft when the kernel refuses it. */
+  /** Runs one transaction. Throws with nft's message if it is rejected. */
   async change(text: string): Promise<void> {
     const child = (this.#child ??= this.#start());
     const waiting = Promise.withResolvers<void>();
@@ -57,7 +57,7 @@ export class NftSession {
 
   #start(): ChildProcess {
     this.#changes = 0;
-    // Complaints come through the same pipe, so they cannot arrive after the answer. In its home it would keep a history.
+    // Merge stderr into stdout, so errors arrive before the end marker. HOME=/dev/null prevents a history file.
     const child = spawn('sh', ['-c', 'HOME=/dev/null exec nft --interactive 2>&1'], {
       stdio: ['pipe', 'pipe', 'ignore'],
     });

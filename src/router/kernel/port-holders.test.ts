@@ -11,14 +11,14 @@ const web: HeldPort = {
   service: { address: '198.19.1.1', port: 80 },
 };
 
-test('the name of a unit says which port it holds and for whom', () => {
+test('a unit name encodes its port and target service', () => {
   for (const port of [web, { ...web, protocol: 'udp', hostOnly: true } as const]) {
     expect(portOfUnit(`${unitOf(port)}.socket`)).toEqual(port);
   }
   expect(portOfUnit('ssh.socket')).toBeUndefined();
 });
 
-test('a socket unit is never open to other hosts by itself', () => {
+test('a socket unit listens only on loopback', () => {
   expect(socketUnitArguments(web, true)).toContain('--socket-property=BindToDevice=lo');
   const only = socketUnitArguments({ ...web, hostOnly: true }, true);
   expect(only).toContain('--socket-property=ListenStream=127.0.0.1:8080');
@@ -29,7 +29,7 @@ test('a socket unit listens at ::1 only if the host has it', () => {
   expect([has(true), has(false)]).toEqual([true, false]);
 });
 
-test('without systemd, localhost leads to the service, and nobody else gets the port', async () => {
+test('without systemd, holds the port exclusively and forwards localhost to the service', async () => {
   const [port, servicePort] = (await freePorts(2, ['127.0.0.1'])) as [number, number];
   const service = createServer((client) => client.end('hello'));
   await new Promise<void>((resolve) => service.listen(servicePort, '127.0.0.1', resolve));

@@ -13,7 +13,7 @@ import { type HeldPort, type PortHolder, portKey } from '../held-ports.ts';
 const commandMs = 30_000;
 const proxy = '/lib/systemd/systemd-socket-proxyd';
 
-/** The name of the unit says everything, so that the next agent knows what is held. */
+/** Encodes all details in the unit name, so a restarted agent can tell what is held. */
 export function unitOf({ protocol, port, hostOnly, service }: HeldPort): string {
   return `skep-port-${protocol}-${port}-${hostOnly ? 'host' : 'all'}-${service.address}-${service.port}`;
 }
@@ -31,8 +31,8 @@ export function portOfUnit(unit: string): HeldPort | undefined {
 }
 
 /**
- * The sockets belong to the interface `lo`. Otherwise the proxy would let everybody in when somebody flushes the rules.
- * IPv6 has only ::1, because the rules for who may connect know only IPv4.
+ * Binds the sockets to `lo`, or a rule flush would open the proxy to all clients. IPv6 listens only on ::1, because the
+ * access rules cover only IPv4.
  */
 export function socketUnitArguments(wanted: HeldPort, hasIpv6: boolean): string[] {
   const { protocol, port, hostOnly, service } = wanted;
@@ -42,7 +42,7 @@ export function socketUnitArguments(wanted: HeldPort, hasIpv6: boolean): string[
   return [
     `--unit=${unitOf(wanted)}`,
     `--description=Skep published port ${port}`,
-    // A unit that has failed must not keep its name from the next try.
+    // Unload failed units, so a retry can reuse the name.
     '--collect',
     '--socket-property=BindToDevice=lo',
     `--socket-property=${listen}=${withPort(hostOnly ? '127.0.0.1' : '0.0.0.0', port)}`,
@@ -65,14 +65,14 @@ export const socketUnits: PortHolder = {
     });
   },
   async release(held, { signal }) {
-    // With a pattern it is no error if somebody has stopped them already.
+    // With a pattern, systemctl succeeds even if the units are already gone.
     await runShortProgram('systemctl', ['stop', `${unitOf(held)}.*`], { signal, deadlineMs: commandMs });
   },
 };
 
 type Listening = Server | DatagramSocket;
 
-/** Ends with the agent. The rules of the kernel still serve other hosts then. */
+/** These listeners close when the agent exits. The nftables rules keep serving other hosts. */
 export function ownListeners(signal: AbortSignal): PortHolder {
   const open = new Map<string, readonly Listening[]>();
   const close = (key: string): void => {
@@ -111,7 +111,7 @@ async function listen({ protocol, port, service }: HeldPort, address: string): P
   return server;
 }
 
-/** When one end fails, the other one hears of it. */
+/** Pipes two sockets together, and destroys each when the other fails. */
 function join(client: Socket, service: Socket): void {
   client.on('error', () => service.destroy());
   service.on('error', () => client.resetAndDestroy());

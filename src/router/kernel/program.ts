@@ -1,4 +1,4 @@
-/** Runs the programs that speak to the kernel: nft, ip, bridge, conntrack, ss. */
+/** Runs the kernel networking tools: nft, ip, bridge, conntrack and ss. */
 import { spawn } from 'node:child_process';
 import { type Clock, pause } from '../../base/clock.ts';
 import { exactBackoffMs } from '../../base/core/backoff.ts';
@@ -6,7 +6,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { ProgramError, runShortProgram } from '../../base/short-program.ts';
 
-/** Thousands of services take half a second. */
+/** Generous: loading thousands of services takes half a second. */
 const usualDeadlineMs = 20_000;
 const maxOutputBytes = 64 * 1024 * 1024;
 
@@ -14,11 +14,11 @@ export interface RunOptions {
   readonly signal: AbortSignal;
   readonly input?: string;
   readonly deadlineMs?: number;
-  /** Its name in an error, where `program` only starts it. */
+  /** The name to use in errors when `program` is only a wrapper. */
   readonly title?: string;
 }
 
-/** Returns what the program prints. Throws `Unavailable` with the first line of its complaint when it fails. */
+/** Returns the program's stdout. On failure, throws `Unavailable` with the first line of stderr. */
 export async function runTool(
   program: string,
   args: readonly string[],
@@ -44,8 +44,8 @@ const restartBackoff = { firstMs: 1_000, maxMs: 60_000 };
 const stderrCharsMax = 500;
 
 /**
- * Runs a program that reports events, for as long as the signal allows. `heard` gets what it prints. It is also called,
- * without a text, when the program has ended, because events may be lost then.
+ * Keeps a monitor program running until the signal aborts, and passes its output to `heard`. If it exits, `heard` is
+ * called without text, because events may have been lost.
  */
 export async function listenTo(
   program: string,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { readConnections, readDroppingChains, readListeners, readTries } from './read-tools.ts';
 
-test('finds the programs that listen', () => {
+test('parses listening sockets and their programs', () => {
   const text = `udp   UNCONN 0      0      127.0.0.53%lo:53       0.0.0.0:*    users:(("systemd-resolve",pid=602,fd=13))
 tcp   LISTEN 0      511          0.0.0.0:8080     0.0.0.0:*    users:(("nginx",pid=11,fd=6),("nginx",pid=10,fd=6))
 tcp   LISTEN 0      4096            [::]:22          [::]:*
@@ -15,7 +15,7 @@ tcp   LISTEN 0      4096               *:9100           *:*    users:(("a b",pid
   ]);
 });
 
-test('counts connections by what answers them', () => {
+test('counts connections by their destination after NAT', () => {
   const text = [
     'tcp      6 431999 ESTABLISHED src=10.0.0.2 dst=198.19.1.5 sport=40000 dport=5432 src=198.19.128.5 dst=10.0.0.2 sport=5432 dport=40000 [ASSURED] mark=4096 use=1',
     'tcp      6 300 ESTABLISHED src=198.19.128.6 dst=198.19.1.5 sport=40001 dport=5432 src=198.19.128.5 dst=198.19.128.6 sport=5432 dport=40001 [ASSURED] mark=4096 use=1',
@@ -29,7 +29,7 @@ test('counts connections by what answers them', () => {
   expect(readConnections('').size).toBe(0);
 });
 
-test('finds the chains of others that drop what comes in or passes through', () => {
+test('finds third-party input and forward chains with a drop policy', () => {
   const chain = (family: string, table: string, hook: string, policy: string) => ({
     chain: { family, table, name: hook, handle: 1, type: 'filter', hook, prio: 0, policy },
   });
@@ -47,7 +47,7 @@ test('finds the chains of others that drop what comes in or passes through', () 
   ]);
 });
 
-test('reads who has tried which port, and how long ago', () => {
+test('parses the source, port and age of each probe', () => {
   const listed = `table ip skep {
 	set tries {
 		type ipv4_addr . inet_proto . inet_service

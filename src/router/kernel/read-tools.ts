@@ -31,8 +31,8 @@ const chainsSchema = z.object({
 });
 
 /**
- * `nft -j list chains`: those that drop what comes in or passes through, unless a rule accepts it. Without the table of
- * iptables, where network.sh has its own rules.
+ * Parses `nft -j list chains` for input and forward chains with a drop policy. Skips the iptables table, where
+ * network.sh adds its own rules.
  */
 export const readDroppingChains = (text: string): readonly Chain[] =>
   chainsSchema.parse(JSON.parse(text)).nftables.flatMap(({ chain }) => {
@@ -42,7 +42,7 @@ export const readDroppingChains = (text: string): readonly Chain[] =>
     return isIptables || !['ip', 'inet'].includes(family) ? [] : [{ family, table, name }];
   });
 
-/** `conntrack -L`: the second address of a line that sends is the one that answers. */
+/** Parses `conntrack -L`. The second `src` on a line is the responding address. */
 export function readConnections(text: string): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   for (const [, address = ''] of text.matchAll(/^.*? src=\S+ .*? src=(\S+)/gm))
@@ -50,7 +50,7 @@ export function readConnections(text: string): ReadonlyMap<string, number> {
   return counts;
 }
 
-/** `conntrack -L`: where the flows were sent, before any translation. Each place comes once. */
+/** Parses `conntrack -L` for the distinct destinations before NAT. */
 export function readDestinations(text: string): { readonly address: string; readonly port: number }[] {
   const all = [...text.matchAll(/^.*? dst=(\S+) sport=\d+ dport=(\d+)/gm)];
   const places = all.map(

@@ -1,6 +1,6 @@
 /**
- * The two routing rules of packaging/network.sh. They keep all packets from containers that the rules of nft have not
- * marked, so a flushed firewall lets nobody in.
+ * The two routing rules from packaging/network.sh. They block packets to containers unless nftables has marked them, so
+ * a flushed firewall fails closed.
  */
 
 /** Reads what `ip -4 rule show` prints. */

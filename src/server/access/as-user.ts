@@ -1,7 +1,10 @@
-/** Lets a server act with the rights of a user for one application. */
+/** Lets a server act with the permissions of an application-scoped user. */
 import type { Call } from '../context.ts';
 
-/** The same call, with its fence and its actor. `planApplication` and `applyApplication` then keep to the grants. */
+/**
+ * Keeps the call's fence and actor, but makes `planApplication` and `applyApplication` enforce the application's
+ * grants.
+ */
 export const asUserOf = (application: string, call: Call): Call => ({
   ...call,
   caller: {

@@ -1,4 +1,4 @@
-/** Stores the owner of secrets that a person has set. It then no longer depends on what happens to run. */
+/** Records the owner of manually set secrets, so ownership no longer depends on what happens to be running. */
 import type { SecretId } from '../../model/secret-use.ts';
 import { secretKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call } from '../context.ts';

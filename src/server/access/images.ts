@@ -1,4 +1,4 @@
-/** Which images a user for one application may run: its own, and those that anybody can pull. */
+/** Decides which images an application-scoped user may run: the application's own, and public ones. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { imageToRun, isBuiltName, repositoryOf, splitImage } from '../../model/image-name.ts';
@@ -19,10 +19,10 @@ interface Named {
 
 const firstAnswerMs = 4_000;
 
-/** An engine also finds an image by the beginning of its id, and by the tag that a cell has given to a copy. */
+/** Engines also resolve ID prefixes and the tags that cells give to copied images. */
 const isEnginesName = (image: string): boolean => /^(sha256:)?[a-f\d]+$|:skep-/.test(image);
 
-/** @param digests by LRP, for a rollback */
+/** @param digests pinned digests by LRP, for a rollback */
 export async function needsOfImages(
   context: ApiContext,
   { name, services }: ApplicationSpec,
@@ -54,7 +54,7 @@ async function needsOf(
     throw new SkepError('Unavailable', `could not verify who owns image ${named.image}: no host responded`, {
       hint: 'try again',
     });
-  // A plan names what is not built yet.
+  // A plan may reference an image that has not been built yet.
   if (isBuiltName(named.image) && splitImage(exact).digest === undefined) return [];
   const repository = repositoryOf(named.image);
   const { records } = await bbs.read(placesOf(repository).map(registryKey), { signal });

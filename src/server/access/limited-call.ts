@@ -1,4 +1,4 @@
-/** Calls a handler as the route's `limit` in paths.ts says. */
+/** Calls a handler, enforcing the route's `limit` from paths.ts. */
 import { closedTo } from '../../api/access.ts';
 import type { RouteName, RouteOutput } from '../../api/endpoints.ts';
 import { type Limit, limitOf, paths } from '../../api/paths.ts';
@@ -8,7 +8,7 @@ import { narrowed } from './narrow.ts';
 
 /** The application that the path names, if it names one. */
 function applicationIn(name: RouteName, input: unknown): string | undefined {
-  // Commands ask this to find out what a name means. Its narrowed state says that there is no such application.
+  // The CLI uses this route to resolve names, so let the narrowed state report other applications as not found.
   if (name === 'getApplication') return undefined;
   const [, param] = /^\/v1\/(?:applications|volumes)\/:(\w+)/.exec(paths[name].path) ?? [];
   return param && (input as { params: Record<string, string> }).params[param];

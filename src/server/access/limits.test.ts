@@ -1,4 +1,4 @@
-/** A user for `shop` tries every route, every WebSocket and every key of a Compose file against other applications. */
+/** Tests isolation: a user scoped to `shop` tries every route, WebSocket and Compose key against other applications. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { sampleOf } from '../../../test/attack/samples.ts';
 import { buildService, buildShop, knowingCell } from '../../../test/kit/applications/application-world.ts';
@@ -31,7 +31,7 @@ const aims = ['zebra', 'shop-db', 'shop_db'].map((other) => ({
 }));
 const names = Object.keys(routes) as RouteName[];
 
-/** Valid inputs that aim at the other applications. The last one has only what the route needs. */
+/** Returns valid inputs that target the other applications. The last has only the path parameters. */
 function inputsOf(name: RouteName): object[] {
   const route = routes[name] as unknown as Record<string, Parameters<typeof sampleOf>[0] | undefined>;
   const inputs = aims.map((known, seed) =>
@@ -89,7 +89,7 @@ describe('--plan', () => {
   });
 });
 
-describe('the lists', () => {
+describe('list routes', () => {
   const lists = [
     'listLrps',
     'listApplications',
@@ -98,10 +98,13 @@ describe('the lists', () => {
     'listRoutes',
     'listEvents',
   ] as const;
-  it.each(lists)('%s has the others for an admin, and only its own for the user', async (name) => {
-    expect(world.leaks((await world.ask('root', name, {})).text, '')).not.toEqual([]);
-    expect((await world.ask('ci', name, {})).text).toContain('shop');
-  });
+  it.each(lists)(
+    '%s shows all applications to an admin, but only their own to a scoped user',
+    async (name) => {
+      expect(world.leaks((await world.ask('root', name, {})).text, '')).not.toEqual([]);
+      expect((await world.ask('ci', name, {})).text).toContain('shop');
+    },
+  );
 
   it('shows which of its services use a secret', async () => {
     expect((await world.ask('ci', 'listSecrets', {})).text).toContain('"shop_web"');
@@ -131,7 +134,7 @@ describe('WebSockets', () => {
     expect((await world.open('ci', query)).code).toBe('Unauthorized');
   });
 
-  it('answers for the log of another application as for one that does not exist', async () => {
+  it("responds to another application's log request as if the service did not exist", async () => {
     const [there, not] = await Promise.all(
       ['zebra_pg', 'zebra_pq'].map((guid) =>
         world.open('ci', `${socketPaths.streams}?kind=logs&target=${guid}/0`),
@@ -141,7 +144,7 @@ describe('WebSockets', () => {
     expect(there?.text.replace('zebra_pg', 'zebra_pq')).toBe(not?.text);
   });
 
-  it('watches only its own instances, and lets a viewer push nothing', async () => {
+  it("watches only the application's instances, and rejects a push from a viewer", async () => {
     const { text } = await world.open('ci', `${socketPaths.watch}?kind=instances`);
     expect(text).toContain('shop_web/0');
     expect(world.leaks(text, '')).toEqual([]);
@@ -150,7 +153,7 @@ describe('WebSockets', () => {
 });
 
 describe('every key of a Compose file', () => {
-  it('has an attempt, reaches only its own things, or never reaches a server', () => {
+  it('is tested, confined to the application or never sent to a server', () => {
     const sent = [...keyTable].flatMap(([key, verdict]) => (typeof verdict === 'string' ? key : []));
     const isCovered = (key: string): boolean =>
       attempts.some(({ keys }) => keys.includes(key)) || ownKeys.includes(key);
@@ -180,7 +183,7 @@ describe('grants', () => {
   const grant = (body: object) => world.must('root', 'changeGrants', { params, body });
   const file = (lines: string) => `services: {web: {image: "web:1", ${lines}}}`;
 
-  it('let the user apply what an admin has granted, and count for a rollback too', async () => {
+  it('allow what an admin has granted, and also apply to rollbacks', async () => {
     const risky = file('privileged: true, ports: ["9001:80"], volumes: ["/srv/shop/a:/a"]');
     await world.up('root', risky);
     await world.up('ci', file('command: plain'));
@@ -196,11 +199,11 @@ describe('grants', () => {
   });
 
   it.each(['nonsense', 'capability', 'capability=net_admin', 'network=bridge', 'tag=', 'x*'])(
-    'refuse the right %s, which nothing asks for',
+    'reject the unknown privilege %s',
     (right) => expect(grant({ add: { rights: [right] } })).rejects.toThrow(`unknown privilege ${right}`),
   );
 
-  it('take each right that a refusal names, and patterns', async () => {
+  it('accept patterns and every privilege named in an error', async () => {
     const named = attempts.flatMap(
       ({ says }) => /^(?:privilege )?([a-z-]+=\S+|privileged|gpu)$/.exec(says)?.[1] ?? [],
     );
@@ -210,7 +213,7 @@ describe('grants', () => {
     await grant({ remove: { rights } });
   });
 
-  it('give no port that somebody has, and the refusal does not say who', async () => {
+  it('do not allow a port in use, and the error does not name its owner', async () => {
     await grant({ add: { ports: ['5432'] } });
     await expect(world.up('ci', file('ports: ["5432:80"]'))).rejects.toThrow(
       /^[^z]*conflicts with a resource outside[^z]*$/,
@@ -218,7 +221,7 @@ describe('grants', () => {
     await grant({ remove: { ports: ['5432'] } });
   });
 
-  it('let a pushed name count only in its application', async () => {
+  it('scope a pushed image name to its application', async () => {
     const digestOf = async (name: string) => {
       await world.up('root', 'services: {app: {image: "mine:1"}}', name);
       return await world.digests(name);
@@ -230,7 +233,7 @@ describe('grants', () => {
   });
 });
 
-describe('a secret that a person has set', () => {
+describe('a manually set secret', () => {
   const set = (name: string) =>
     world.must('root', 'setSecret', { params: { name }, body: { base64: 'YQ==' } });
   const using = (name: string) =>
@@ -250,13 +253,13 @@ describe('a secret that a person has set', () => {
       (name: string) => world.up('root', using(name), 'idle'),
     ],
     ['shop_eu_PW', 'a longer name has a user', () => world.addUser('eu', 'shop_eu')],
-  ])('%s is not its own when %s', async (name, _why, claim) => {
+  ])('%s does not belong to the application when %s', async (name, _why, claim) => {
     await set(name);
     await claim(name);
     await expect(world.up('ci', using(name))).rejects.toThrow(`not been granted secret or file ${name}`);
   });
 
-  it('stays with the application that has used it first, also with a new value', async () => {
+  it('stays with the first application to use it, even after its value changes', async () => {
     await set('shop_first');
     await world.up('ci', using('shop_first'));
     await world.must('root', 'setSecret', { params: { name: 'shop_first' }, body: { base64: 'Yg==' } });
@@ -273,7 +276,7 @@ describe('an import', () => {
     return world.put(volumeKey(volume), encode('volume', volume));
   };
 
-  it('fills a new volume or that of a directory, and replaces no other data', async () => {
+  it('can fill a new or directory-sourced volume, but cannot replace other data', async () => {
     await withData('shop/orders');
     await withData('shop/conf');
     const spec = buildShop([buildService('web')], {
@@ -288,7 +291,7 @@ describe('an import', () => {
 });
 
 describe('rehearsals', () => {
-  // A copy needs a place.
+  // A rehearsal needs a cell to run on.
   beforeAll(() => world.put(presenceKey('a' as CellId), encode('presence', knowingCell('a'))));
 
   const start = (user: 'root' | 'ci' | 'eye', name: string) => {
@@ -298,7 +301,7 @@ describe('rehearsals', () => {
     return world.ask(user, 'startRehearsal', { params: { name }, body: { spec } });
   };
 
-  it('are open to the operator of that application, who sees and ends no other', async () => {
+  it("are available to an application's operator, who cannot see or end those of others", async () => {
     const [own, other] = [await start('ci', 'shop'), await start('root', 'zebra')];
     expect([own.code, other.code], own.text + other.text).toEqual(['ok', 'ok']);
     const [ownId, otherId] = [own, other].map(({ text }) => JSON.parse(text).name);
@@ -324,7 +327,7 @@ describe('rehearsals', () => {
       { folderName: name, shell: { KEY: 'the next password' } },
     ).spec;
 
-  it('keep the new password of shop_db from shop, although its name begins with shop_', async () => {
+  it("hide shop_db's new password from shop, although its name starts with shop_", async () => {
     const body = { spec: withKey('shop_db') };
     const { secrets } = await world.must('root', 'startRehearsal', { params: { name: 'shop_db' }, body });
     expect(secrets[0].name).toMatch(/^shop_/);
@@ -333,7 +336,7 @@ describe('rehearsals', () => {
     await expect(world.up('ci', taking)).rejects.toThrow('not been granted secret');
   });
 
-  it('take a new password of its own, and let it end no drill', async () => {
+  it('let a scoped user test a new password but not end a drill', async () => {
     const params = { name: 'shop' };
     const begun = await world.must('ci', 'startRehearsal', { params, body: { spec: withKey('shop') } });
     expect(begun).toMatchObject({ phase: 'copying', secrets: [{ name: `${begun.name}_0` }] });
@@ -345,7 +348,7 @@ describe('rehearsals', () => {
 });
 
 describe('the certificate', () => {
-  it('keeps its application when it is renewed, and ends when the user is revoked', async () => {
+  it('keeps its application scope on renewal and stops working when the user is revoked', async () => {
     await world.renew('ci');
     expect(JSON.parse((await world.ask('ci', 'whoAmI', {})).text)).toMatchObject({
       roles: ['deployer'],

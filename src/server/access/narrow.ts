@@ -1,4 +1,4 @@
-/** The cluster as a user for one application sees it. It begins empty, so what has no row here is hidden. */
+/** The cluster state as an application-scoped user sees it. It starts empty, so anything not listed here is hidden. */
 
 import type { EdgeGap } from '../../api/routes/edge-shapes.ts';
 import { withParts } from '../../base/core/with-parts.ts';
@@ -20,7 +20,7 @@ const inner = <K, L, V>(all: ReadonlyMap<K, ReadonlyMap<L, V>>, isOwn: (one: V) 
 const among = <K, V>(all: ReadonlyMap<K, ReadonlySet<V>>, own: ReadonlyMap<V, unknown>) =>
   new Map([...all].map(([key, some]) => [key, new Set([...some].filter((one) => own.has(one)))]));
 
-/** What a cell is and can do, without what it holds for others. */
+/** Returns a cell's presence without details of other applications. */
 function narrowCell(
   cell: CellPresence,
   own: Pick<ClusterState, 'desired'>,
@@ -64,7 +64,7 @@ function narrowState(state: ClusterState, application: string): ClusterState {
   const networks = knownNetworks(state).filter((name) => isGranted(grants, { kind: 'networks', name }));
   return withParts<ClusterState>(new MutableState(), {
     revision: state.revision,
-    // These hold only keys, which lead nowhere without their records.
+    // Contains only keys, which resolve to nothing without their records.
     order: state.order,
     applications: only(state.applications, isNamed),
     follows: only(state.follows, isNamed),
@@ -115,7 +115,7 @@ function narrowState(state: ClusterState, application: string): ClusterState {
   });
 }
 
-/** For handlers that only read. The state is that of this moment. */
+/** For read-only handlers. The state is a snapshot taken now. */
 export function narrowed(context: ApiContext, application: string): ApiContext {
   const state = narrowState(context.replica.state, application);
   const { edge } = context.dispatcher;
@@ -127,7 +127,7 @@ export function narrowed(context: ApiContext, application: string): ApiContext {
   const dispatcher = edge
     ? withParts(context.dispatcher, { edge: withParts(edge, { reports }) })
     : context.dispatcher;
-  // The explainer would count the room of others as free.
+  // Disable the explainer, which would treat other applications' capacity as free.
   return {
     ...context,
     dispatcher,

@@ -1,4 +1,4 @@
-/** The WebSockets that a user for one application may open. All others are closed. */
+/** The WebSockets that an application-scoped user may open. All others are denied. */
 import { authorizeLimited, type Caller, closedTo } from '../../api/access.ts';
 import { socketPaths } from '../../api/paths.ts';
 import { validate } from '../../api/validation.ts';
@@ -16,7 +16,10 @@ type Query = Readonly<Record<string, string | string[]>>;
 
 type Row = { key: string; row?: unknown };
 
-/** For a watch of instances. It remembers the LRPs, because their last rows go when the record is gone. */
+/**
+ * Filters an instance watch. Remembers the application's LRPs, because their last deletions arrive after the LRP record
+ * is gone.
+ */
 export function ownInstances(
   { replica }: ApiContext,
   { application }: Caller,
@@ -34,7 +37,7 @@ export function ownInstances(
   };
 }
 
-/** The context and the query with which the socket is served. Throws when it is closed to the caller. */
+/** Returns the context and query to serve the socket with. Throws if the caller may not open it. */
 export async function limitedSocket<C extends ApiContext>(
   context: C,
   path: string,
@@ -60,7 +63,7 @@ export async function limitedSocket<C extends ApiContext>(
   return { context, query: await limitedImport(context, query, signal) };
 }
 
-/** Only what `skep up` does: it fills a new volume, and with `--refill` the volume of a directory. */
+/** Allows only what `skep up` does: filling a new volume, or refilling a directory-sourced one with `--refill`. */
 async function limitedImport(context: ApiContext, query: Query, signal: AbortSignal): Promise<Query> {
   const id = validate(importQuerySchema, query, 'query');
   const state = await currentState(context, signal);

@@ -1,4 +1,4 @@
-/** This server's own copy of the channels. With it the server can send while the store does not answer. */
+/** This server's local copy of the alert channels, for sending while the store is unavailable. */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { messageOf } from '../../base/core/errors.ts';
@@ -16,30 +16,30 @@ import { channelsOf, openTarget, targetKey } from './records.ts';
 
 /** One file on the server's disk. */
 export interface CopyFile {
-  /** Undefined: there is none. */
+  /** Returns undefined if the file does not exist. */
   read(): Promise<string | undefined>;
-  /** Undefined deletes it. */
+  /** Passing undefined deletes the file. */
   write(text: string | undefined): Promise<void>;
 }
 
 const fileSchema = z.object({ v: z.literal(1), sealed: z.string(), state: alertStateSchema });
 
 interface Content {
-  /** `revision` is that of the sealed URL. A new key of the secrets changes it, so the copy is encrypted again too. */
+  /** `revision` is the encrypted URL's. A key rotation changes it, so the copy is re-encrypted too. */
   readonly channels: readonly { channel: AlertChannel; target: AlertTarget; revision: number }[];
   readonly mutes: readonly Mute[];
   readonly servers: readonly { readonly server: string; readonly memberId: string }[];
 }
 
 export class ChannelCopy {
-  /** Undefined: there is no channel. */
+  /** Undefined if there are no channels. */
   content: Content | undefined;
-  /** What this server has sent about the majority. */
+  /** The state of the alerts that this server sends itself, such as quorum loss. */
   state: AlertState = noAlerts;
   readonly #context: ApiContext;
   readonly #file: CopyFile;
   #sealed: string | undefined;
-  /** What the file has. */
+  /** The file's current contents. */
   #text: string | undefined;
 
   constructor(context: ApiContext, file: CopyFile) {
@@ -47,12 +47,12 @@ export class ChannelCopy {
     this.#file = file;
   }
 
-  /** No record has this key. It binds the copy to its cluster. */
+  /** A store key used only to bind the encrypted copy to its cluster. */
   get #boundTo(): string {
     return sealedKey('alert', `copy/${this.#context.clusterId}`);
   }
 
-  /** A file that cannot be read counts as none. The next refresh replaces it. */
+  /** An unreadable file is treated as missing, and replaced by the next refresh. */
   async load(signal: AbortSignal): Promise<void> {
     const { vault, log } = this.#context;
     try {
@@ -69,7 +69,7 @@ export class ChannelCopy {
     }
   }
 
-  /** Needs the store. */
+  /** Updates the copy from the store, which must be available. */
   async refresh(signal: AbortSignal): Promise<void> {
     const content = await this.#read(signal);
     if (content === undefined) {

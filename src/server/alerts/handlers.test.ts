@@ -12,14 +12,14 @@ const ops = { params: { name: 'ops' } };
 const tested = (world: AlertWorld) => world.done(operations.testAlertChannel(world.context, ops, world.call));
 const problemsOf = (world: AlertWorld) => alertProblems(world.context.replica.state).map(({ code }) => code);
 
-test('only an admin makes a server call an address', () => {
+test('adding, testing and removing channels requires the admin role', () => {
   const { addAlertChannel, testAlertChannel, removeAlertChannel } = paths;
   expect([addAlertChannel, testAlertChannel, removeAlertChannel].map(({ right }) => right)).toEqual(
     Array(3).fill('admin'),
   );
 });
 
-test('no record and no answer has the URL or the signing key, and removal leaves only events', async () => {
+test('keeps the URL and signing key out of records and listings, and leaves only events after removal', async () => {
   const world = await AlertWorld.start();
   const { signingKey = '' } = await world.add('ops');
   await tested(world);
@@ -56,7 +56,7 @@ test('a channel is named after its kind, and the same one is not added twice', a
   await expect(add('more')).rejects.toThrow('at most 20 channels');
 });
 
-test('a replaced channel keeps its signing key, and gets no alert again', async () => {
+test('a replaced channel keeps its signing key and gets no duplicate alerts', async () => {
   const world = await AlertWorld.start();
   const { signingKey } = await world.add('ops');
   world.troubles = [fullDisk()];
@@ -92,7 +92,7 @@ test('a URL that cannot be decrypted, as after a restore without the key, makes 
   expect(world.got('ops')).toEqual(['firing disk.full']);
 });
 
-test('an older server stops new channels, is a problem, and gets no event that it cannot read', async () => {
+test('an older server blocks new channels, is reported as a problem and gets no unreadable events', async () => {
   const world = await AlertWorld.start();
   await world.add('ops');
   const record = { server: 'old', apiAddress: 'old:7400', memberId: 'm', version: '0.1.0', startedAt: 0 };
@@ -105,7 +105,7 @@ test('an older server stops new channels, is a problem, and gets no event that i
   expect(world.context.replica.state.events.size).toBe(1);
 });
 
-test('a mute replaces the one of its target, notes a name that nothing has, and can be ended', async () => {
+test('a mute replaces an earlier one for its target, notes unknown targets and can be ended', async () => {
   const world = await AlertWorld.start();
   const mute = (target: string, forMs: number) =>
     world.done(operations.muteAlerts(world.context, { body: { target, forMs } }, world.call));
@@ -123,7 +123,7 @@ test('a mute replaces the one of its target, notes a name that nothing has, and 
   expect((await unmute()).ended).toMatchObject([{ target: 'a' }]);
 });
 
-test('a heartbeat takes no filter, and a CA must be a certificate', async () => {
+test('rejects filters on a heartbeat, and a CA that is not a certificate', async () => {
   const world = await AlertWorld.start();
   await expect(world.add('ping', { kind: 'heartbeat', severity: 'error' })).rejects.toThrow(
     'alert filters do not apply',

@@ -1,4 +1,4 @@
-/** Adds, lists, tests and removes the channels of alerts. */
+/** Adds, lists, tests and removes alert channels. */
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { parseChannelUrl } from '../../api/alerts/channel-url.ts';
@@ -55,14 +55,14 @@ const listAlerts: Handler<'listAlerts'> = async (context, _input, call) => {
   };
 };
 
-/** Undefined: this server cannot decrypt it. */
+/** Returns undefined if this server cannot decrypt the target. */
 const knownTarget = (context: ApiContext, name: string, { signal }: Call) =>
   readTarget(context, name, signal).catch((error: unknown) => {
     if (error instanceof SendError) return undefined;
     throw error;
   });
 
-/** Another channel that gets the same messages at the same address. */
+/** Finds another channel with the same URL, recipients and applications. */
 async function twinOf(context: ApiContext, state: ClusterState, body: NewChannel, call: Call) {
   for (const { name, applications } of channelsOf(state).filter((one) => one.name !== body.name)) {
     const { url, to } = (await knownTarget(context, name, call)) ?? {};
@@ -72,7 +72,7 @@ async function twinOf(context: ApiContext, state: ClusterState, body: NewChannel
   return undefined;
 }
 
-/** A command that runs twice must not double every message. */
+/** Picks an unused name. Rejects duplicates, so running the command twice does not double every message. */
 function freeName(state: ClusterState, kind: string, twin: string | undefined): string {
   if (twin !== undefined) {
     throw new SkepError('ResourceExists', `channel ${twin} already uses this URL`, {
@@ -174,7 +174,7 @@ const testAlertChannel: Handler<'testAlertChannel'> = async (context, { params: 
       name,
       failure ? `tested the channel: ${failure}` : 'tested the channel',
     );
-    // The result says nothing about a channel that was replaced meanwhile.
+    // Do not record the result if the channel was replaced during the test.
     if (record?.revision !== channel.revision) return { puts: events, result: undefined };
     const next = withHealth(alertStateIn(stateRecord), channel.value, clock.now(), failure);
     return { puts: [put(alertStateKey, next), ...events], result: undefined };
@@ -189,7 +189,7 @@ const removeAlertChannel: Handler<'removeAlertChannel'> = async (context, { para
     [channelKey(name), { unique: 'alert channels' }],
     ([record]) => {
       if (record === undefined) throw notFound(name);
-      // No loop runs without a channel, so nobody would end the alerts that fire.
+      // Clear the alert state with the last channel, because the loop that resolves alerts stops.
       const isLast = channelsOf(context.replica.state).every((channel) => channel.name === name);
       return {
         puts: auditEvents(context, call, name, 'removed the channel'),

@@ -13,7 +13,7 @@ import type { ServerHealth } from '../quorum/server-health.ts';
 import { findProblems } from '../status/problems.ts';
 
 export function lookAt(context: ApiContext, state: ClusterState, health: ServerHealth, now: Millis) {
-  // majority.ts sends these two. A copy that is current proves a majority, even if the members answer late.
+  // majority.ts sends these two. A current replica proves quorum, even if members respond slowly.
   const problems = findProblems(context, state, health, now).filter(
     ({ code }) => code !== 'quorum.lost' && code !== 'store.full',
   );
@@ -43,7 +43,9 @@ function restoreOf({ restored }: ClusterState, now: Millis): Incident[] {
   return [incident];
 }
 
-/** "Resolved: web is down" would say that it runs again. */
+/**
+ * Retitles a resolution where the original would mislead: "Resolved: web is down" implies that web is running again.
+ */
 export function endTitle(state: ClusterState, { code, subject = '', title }: AlertFacts): string | undefined {
   // A failover's countdown would make no sense in the message about the host's return.
   if (code === 'cell.lost' && title.startsWith(`${subject} is down. `)) return `host ${subject} is down`;

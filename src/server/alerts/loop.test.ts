@@ -17,7 +17,7 @@ async function withChannel(): Promise<AlertWorld> {
   return world;
 }
 
-test('a problem is sent once within a minute, and once when it is over', async () => {
+test('sends an alert once within a minute, and once more when it resolves', async () => {
   const world = await withChannel();
   world.troubles = [fullDisk()];
   await world.seconds(10);
@@ -39,7 +39,7 @@ test('a problem is sent once within a minute, and once when it is over', async (
   ]);
 });
 
-test('the list marks an alert whose problem is gone, and no channel waits for it', async () => {
+test('lists an alert as ending once its problem is gone, and does not queue it for new channels', async () => {
   const world = await withChannel();
   world.troubles = [fullDisk()];
   await world.seconds(60);
@@ -51,7 +51,7 @@ test('the list marks an alert whose problem is gone, and no channel waits for it
   expect((await world.list()).firing).toMatchObject([{ isEnding: true, sentTo: ['ops'], waitsFor: [] }]);
 });
 
-test.each(['removed', 'stopped'])('the end of a service that was %s says so', async (how) => {
+test.each(['removed', 'stopped'])('the resolution states that the service was %s', async (how) => {
   const world = await withChannel();
   const store = (records: ClusterRecords) =>
     world.store(...clusterRecords(records).map(([key, value]) => ({ key, value })));
@@ -65,7 +65,7 @@ test.each(['removed', 'stopped'])('the end of a service that was %s says so', as
   ]);
 });
 
-test('nothing is written while all is well, while a problem stays, or for heartbeats', async () => {
+test('writes nothing to the store while healthy, during an unchanged problem or for heartbeats', async () => {
   const world = await withChannel();
   await world.add('ping', { kind: 'heartbeat' });
   const writesIn = async (seconds: number): Promise<number> => {
@@ -80,7 +80,7 @@ test('nothing is written while all is well, while a problem stays, or for heartb
   expect(await writesIn(600)).toBe(0);
 });
 
-test('a new leader repeats nothing, and sends the end', async () => {
+test('a new leader sends the resolution without repeating the alert', async () => {
   const world = await withChannel();
   world.troubles = [fullDisk()];
   await world.seconds(60);
@@ -123,7 +123,7 @@ test('a leader that is cut off right after its write leaves the message to the n
   expect(world.messages('ops').map(({ server }) => server)).toEqual(['s2']);
 });
 
-test('a new leader that has not heard from the cells yet calls nothing over', async () => {
+test('a new leader resolves nothing until the cells have had time to report', async () => {
   const world = await withChannel();
   world.troubles = [fullDisk()];
   await world.seconds(60);
@@ -152,7 +152,7 @@ test.each([-1, 1])('a clock that jumps by %i years changes nothing', async (year
 });
 
 test.each(['hang', 'refuse', 'redirect'] as const)(
-  'a channel that does %s delays no other, is reported to them, and gets the alert when it works',
+  'a failing channel (%s) does not delay the others, is reported to them and gets the alert on recovery',
   async (does) => {
     const world = await withChannel();
     await world.add('dead');
@@ -174,7 +174,7 @@ test.each(['hang', 'refuse', 'redirect'] as const)(
   },
 );
 
-test('one lost message is no failing channel, and Retry-After counts', async () => {
+test('honours Retry-After, and does not mark a channel as failing after one failure', async () => {
   const world = await withChannel();
   await world.done(operations.testAlertChannel(world.context, { params: { name: 'ops' } }, world.call));
   world.sender.behave(urlOf('ops'), { does: 'refuse', retryAfterMs: 200_000 });
@@ -192,7 +192,7 @@ test('a channel that has never worked fails with its first message', async () =>
   expect((await world.list()).channels).toMatchObject([{ health: 'failing' }]);
 });
 
-test('a leader without the key of a channel says so before any message, until it has the key', async () => {
+test('reports a channel that the leader cannot decrypt before any alert, until the key is available', async () => {
   const world = await withChannel();
   await world.done(operations.testAlertChannel(world.context, { params: { name: 'ops' } }, world.call));
   const value = world.bbs.store.get(targetKey('ops'))?.value ?? '';
@@ -212,7 +212,7 @@ test('a leader without the key of a channel says so before any message, until it
   expect((await world.list()).channels).toMatchObject([{ health: 'ok' }]);
 });
 
-test('every channel gets one message about a restore of the store, because it has forgotten alerts', async () => {
+test('notifies every channel once after a restore, since alert state was lost', async () => {
   const world = await withChannel();
   await world.add('pager', { severity: 'error', applications: ['shop'] });
   const at = world.clock.now();
@@ -227,7 +227,7 @@ test('every channel gets one message about a restore of the store, because it ha
   expect((await world.list()).firing).toEqual([]);
 });
 
-test('a channel that was down during a whole problem gets only its end', async () => {
+test('a channel that was down throughout a problem gets only the resolution', async () => {
   const world = await withChannel();
   world.sender.behave(urlOf('ops'), { does: 'refuse' });
   world.troubles = [fullDisk()];
@@ -239,7 +239,7 @@ test('a channel that was down during a whole problem gets only its end', async (
   expect(world.got('ops')).toEqual(['resolved disk.full']);
 });
 
-test('a hundred problems at once are one message, and so is their end', async () => {
+test('combines 100 simultaneous problems into one alert and one resolution', async () => {
   const world = await withChannel();
   world.troubles = Array.from({ length: 100 }, (_, n) => fullDisk(`/d${n}`));
   await world.seconds(600);
@@ -253,7 +253,7 @@ test('a hundred problems at once are one message, and so is their end', async ()
   });
 });
 
-test('a new problem every five seconds sends ten messages, and then one a minute, which leave none out', async () => {
+test('limits a stream of problems to ten messages, then one a minute, without omitting any', async () => {
   const world = await withChannel();
   for (let n = 0; n < 96; n++) {
     world.troubles = [...world.troubles, fullDisk(`/d${n}`)];
@@ -280,7 +280,7 @@ test('a mute holds an alert back until it ends', async () => {
   expect((await world.list()).mutes).toEqual([]);
 });
 
-test('a heartbeat is called every minute, gets no alert, and stops without a majority', async () => {
+test('calls a heartbeat every minute, sends it no alerts and stops without quorum', async () => {
   const world = await AlertWorld.start();
   await world.add('ping', { kind: 'heartbeat' });
   world.troubles = [fullDisk()];
@@ -297,7 +297,7 @@ test('a heartbeat is called every minute, gets no alert, and stops without a maj
   expect(world.sender.attempts).toHaveLength(times.length + 1);
 });
 
-test('a damaged record of what was sent does not silence alerts', async () => {
+test('a corrupt alert state record does not silence alerts', async () => {
   const world = await withChannel();
   world.store({ key: alertStateKey, value: '{' });
   world.troubles = [fullDisk()];

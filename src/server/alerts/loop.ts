@@ -18,7 +18,7 @@ import { auditEvents } from './mutes.ts';
 import { Outbox, type Result, withResults } from './outbox.ts';
 import { alertStateIn, alertStateKey, alertStateOf, channelsOf, mutesOf, readTarget } from './records.ts';
 
-/** A server that has just started lacks the reports of cells, and the trends that it makes of them. */
+/** A newly started server lacks cell reports and the trends derived from them, so it resolves nothing for this long. */
 export const warmUpMs = 120_000;
 
 export const alerter = leaderLoop({
@@ -49,7 +49,7 @@ function begin(context: ApiContext, { call, wake }: Term): Pass {
   let history: History<Incident> = new Map();
   let lookedAt: number | undefined;
   let writtenAt = 0;
-  // While the copy is old, another term may have begun. Without a majority, majority.ts sends.
+  // While the replica is stale, another leader may have taken over. Without quorum, majority.ts sends the alerts.
   const isCurrent = (): boolean =>
     replica.staleReason === '' && replica.state.revision >= writtenAt && !signal.aborted;
   return async ({ sweep }) => {
@@ -81,7 +81,7 @@ function begin(context: ApiContext, { call, wake }: Term): Pass {
   };
 }
 
-/** After a restore without the key no channel can send. Nobody should learn that only from the first outage. */
+/** Checks that channel URLs can be decrypted, so a restore without the key is noticed before the first outage. */
 async function openNew(context: ApiContext, readable: WeakSet<AlertChannel>, signal: AbortSignal) {
   const { state } = context.replica;
   const unproven = channelsOf(state).filter(
@@ -94,7 +94,7 @@ async function openNew(context: ApiContext, readable: WeakSet<AlertChannel>, sig
       readable.add(channel);
       return [{ channel, at, failure: undefined }];
     } catch (error) {
-      // A store that does not answer says nothing about the channel.
+      // A store error is not a channel failure.
       return error instanceof SendError ? [{ channel, at, failure: error.message }] : [];
     }
   });

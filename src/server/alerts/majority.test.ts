@@ -10,7 +10,7 @@ import { targetKey } from './records.ts';
 
 const [lost, back] = ['firing quorum.lost', 'resolved quorum.lost'];
 
-/** `s2` remains. */
+/** Simulates quorum loss, with `s2` surviving. */
 async function withoutMajority(
   more: Partial<ApiContext> = {},
   before?: (world: AlertWorld) => Promise<unknown>,
@@ -30,7 +30,7 @@ async function returns(world: AlertWorld): Promise<void> {
   await world.seconds(300);
 }
 
-test('the server that remains says once that the majority is lost, and once that it is back', async () => {
+test('the surviving server reports quorum loss and recovery once each', async () => {
   const world = await withoutMajority();
   await world.seconds(45);
   expect(world.messages('ops')).toMatchObject([{ code: 'quorum.lost', server: 's2', severity: 'error' }]);
@@ -39,14 +39,14 @@ test('the server that remains says once that the majority is lost, and once that
   expect(world.got('ops')).toEqual([lost, back]);
 });
 
-test('a loss of twenty seconds sends nothing', async () => {
+test('does not report a 20-second quorum loss', async () => {
   const world = await withoutMajority();
   await world.seconds(20);
   await returns(world);
   expect(world.got('ops')).toEqual([]);
 });
 
-test('an agent that starts without a majority sends from its disk, and further restarts repeat nothing', async () => {
+test('an agent that starts without quorum alerts from its local copy, once across restarts', async () => {
   const world = await withoutMajority();
   expect(world.files.get('s2')).not.toMatch(/s3cret|ops/);
   for (let start = 0; start < 4; start++) {
@@ -88,19 +88,22 @@ test('a server whose own etcd is down leaves the message to the leader', async (
 test.each([
   ['the others had a leader', false, []],
   ['nobody led', true, [back]],
-])('after a time without any network in which %s', async (_how, isElected, expected) => {
-  const world = await withoutMajority();
-  world.sender.behave(urlOf('ops'), { does: 'hang' });
-  await world.seconds(300);
-  world.bbs.setAvailable(true);
-  if (isElected) world.elect('s2');
-  await world.seconds(10);
-  world.sender.behave(urlOf('ops'), { does: 'accept' });
-  await world.seconds(600);
-  expect(world.got('ops')).toEqual(expected);
-});
+])(
+  'reports recovery after isolation only if quorum was really lost: %s',
+  async (_how, isElected, expected) => {
+    const world = await withoutMajority();
+    world.sender.behave(urlOf('ops'), { does: 'hang' });
+    await world.seconds(300);
+    world.bbs.setAvailable(true);
+    if (isElected) world.elect('s2');
+    await world.seconds(10);
+    world.sender.behave(urlOf('ops'), { does: 'accept' });
+    await world.seconds(600);
+    expect(world.got('ops')).toEqual(expected);
+  },
+);
 
-test('a mute counts without a majority too', async () => {
+test('mutes still apply without quorum', async () => {
   const world = await withoutMajority({}, (it) =>
     it.done(operations.muteAlerts(it.context, { body: { forMs: 600_000 } }, it.call)),
   );
@@ -110,7 +113,7 @@ test('a mute counts without a majority too', async () => {
   expect(world.got('ops')).toEqual([lost]);
 });
 
-test('a new server gets a copy, a damaged one is replaced, and all go with the last channel', async () => {
+test('creates the local copy on new servers, replaces a damaged one and deletes all with the last channel', async () => {
   const world = await AlertWorld.start();
   await world.add('ops');
   world.files.set('s4', '{"v":1,');
@@ -124,7 +127,7 @@ test('a new server gets a copy, a damaged one is replaced, and all go with the l
   expect([...world.files.values()]).toEqual(Array(4).fill(undefined));
 });
 
-test('a new key of the secrets encrypts the copy again', async () => {
+test('re-encrypts the local copy after a key rotation', async () => {
   let key = randomKey();
   const vault = {
     seal: async (at: string, value: Uint8Array) => sealValue(key, at, value),
@@ -161,7 +164,7 @@ async function withFullStore() {
   return { world, etcd, memberStatuses };
 }
 
-test('the leader says once that the store is full, and sends what has waited when it has room', async () => {
+test('the leader reports a full store once, and sends pending alerts when space is freed', async () => {
   const { world, etcd, memberStatuses } = await withFullStore();
   world.troubles = [fullDisk()];
   await world.seconds(45);
@@ -192,7 +195,7 @@ test('the heartbeat stops while an alert waits for a full store', async () => {
   expect(world.messages('ping')).toHaveLength(1);
 });
 
-test('a full store lets no server become the leader, so then each says so', async () => {
+test('each server reports a full store if it prevents electing a leader', async () => {
   const { world } = await withFullStore();
   world.stopServer('s1');
   world.bbs.store.commit([{ compare: [], puts: [], deletes: [leaderKey] }], undefined);
@@ -200,7 +203,7 @@ test('a full store lets no server become the leader, so then each says so', asyn
   expect(world.messages('ops')).toMatchObject([{ code: 'store.full', server: 's2' }]);
 });
 
-test('an earlier loss that was muted does not delay the message that the majority is back', async () => {
+test('an earlier muted quorum loss does not delay the recovery message', async () => {
   const world = await withoutMajority({}, (it) =>
     it.done(operations.muteAlerts(it.context, { body: { forMs: 200_000 } }, it.call)),
   );

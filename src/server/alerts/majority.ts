@@ -1,7 +1,7 @@
 /**
- * What every server does for alerts. Without a majority nobody leads, so each server that remains says so itself, once.
- * A full store takes no writes either, so it is reported here too.
- * It decides as the leader does, but keeps the channels and what it has sent on its own disk.
+ * Alerts that any server can send. Without quorum there is no leader, so each surviving server reports the loss once. A
+ * full store, which also blocks writes, is reported here too. It uses the leader's logic, but keeps channels and alert
+ * state on local disk.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { withDeadline, within } from '../../base/clock.ts';
@@ -22,7 +22,7 @@ import { Outbox, withResults } from './outbox.ts';
 
 /** Longer than an election, or than the restart of a server. */
 export const lostAfterMs = 30_000;
-/** The leader's loop has asked the members within this time, so the question costs nothing. */
+/** The leader's loop refreshes member statuses within this time, so the cached result is reused. */
 const statusAgeMs = 10_000;
 const askDeadlineMs = 2_000;
 const saveDeadlineMs = 2_000;
@@ -88,7 +88,7 @@ function looking(watch: Watch): () => Promise<void> {
   const save = async (state: AlertState): Promise<void> => {
     if (isDeepStrictEqual(state, copy.state)) return;
     copy.state = state;
-    // A full disk may be why the majority is lost, so the message must leave anyway.
+    // Send even if saving fails, since a full disk may be the cause of the quorum loss.
     await within(clock, saveDeadlineMs, late, copy.save()).catch((error: unknown) =>
       log.warn('alert.copy_not_saved', { reason: messageOf(error) }),
     );
@@ -96,7 +96,7 @@ function looking(watch: Watch): () => Promise<void> {
   const outbox: Outbox = new Outbox({
     ...context,
     ...watch,
-    // A look takes seconds without a majority. An agent that restarts meanwhile would send the message again.
+    // Save immediately: a poll takes seconds without quorum, and a restart in between would resend the message.
     wake: () => void save(withResults(copy.state, outbox.results)),
     async targetOf({ id }) {
       const target = copy.content?.channels.find(({ channel }) => channel.id === id)?.target;
@@ -135,7 +135,10 @@ function looking(watch: Watch): () => Promise<void> {
   };
 }
 
-/** The leader reports it. A full store lets nobody become the leader, and then each server does. Undefined: not known. */
+/**
+ * Only the leader reports a full store, unless there is none, in which case every server does. Returns undefined if
+ * unknown.
+ */
 async function fullStore({ context, copy, signal }: Watch): Promise<Incident[] | undefined> {
   const { replica, clock, server, memberStatuses: ask } = context;
   if (replica.staleReason !== '') return undefined;
@@ -165,7 +168,7 @@ async function lostMajority({ context, copy, signal }: Watch): Promise<Incident[
     ask &&
     withDeadline(clock, askDeadlineMs, signal, late, (inner) => ask({ signal: inner, checksVotes: true }));
   const statuses = await asked?.catch(() => undefined);
-  // Then only this server is in trouble, and the leader reports that.
+  // If any member has quorum, only this server is affected, and the leader reports it.
   if ([...(statuses?.values() ?? [])].some(({ keepsUp }) => keepsUp === true)) return [];
   const all = copy.content?.servers ?? [];
   const silent = all.flatMap((one) => (statuses?.has(one.memberId) === false ? one.server : []));

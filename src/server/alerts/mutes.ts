@@ -1,4 +1,4 @@
-/** Mutes alerts for a time, and ends that early. */
+/** Mutes and unmutes alerts. */
 import { problemKinds } from '../../api/status/problem-codes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Mute, mutesMax } from '../../model/alert.ts';
@@ -13,7 +13,7 @@ import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { isMuted, mutesInForce } from './core/audience.ts';
 import { alertStateOf, mutesKey } from './records.ts';
 
-/** None while an older server runs, because it would report the event as a record that cannot be read. */
+/** Returns no events while an older server is running, since it would report them as unreadable records. */
 export const auditEvents = (
   context: ApiContext,
   call: Call,

@@ -1,4 +1,7 @@
-/** Sends what is due. Each channel has one message on its way and its own back-off, so no channel waits for another. */
+/**
+ * Sends due alerts. Each channel has at most one message in flight and its own backoff, so channels never block each
+ * other.
+ */
 import { backoffMs } from '../../base/core/backoff.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { AlertChannel, AlertState } from '../../model/alert.ts';
@@ -13,16 +16,16 @@ import { burstMax, nextMessage, type Outgoing, ownMessage, refillMs, withDeliver
 
 const retries = { firstMs: 5_000, maxMs: 120_000 };
 export const retryAfterMaxMs = 600_000;
-/** One lost message is no failing channel, unless it has never worked. */
+/** Consecutive failures before a channel is marked as failing. One is enough if it has never worked. */
 export const failingAfter = 3;
-/** The next look may come 5 s later. */
+/** Under a minute, because the next poll may come up to 5 s later. */
 const heartbeatMs = 55_000;
 
 export interface Result {
   readonly channel: AlertChannel;
   readonly outgoing: Outgoing;
   readonly at: Millis;
-  /** Undefined: the message has arrived. */
+  /** Undefined if the message was delivered. */
   readonly failure: string | undefined;
 }
 
@@ -32,9 +35,9 @@ export const withResults = (state: AlertState, results: readonly Result[]): Aler
     return withHealth(next, channel, at, failure);
   }, state);
 
-/** Times are monotonic. */
+/** A channel's delivery state. `notBefore` and `filledAt` use the monotonic clock. */
 interface Lane {
-  /** Of the channel. One that was replaced starts without a back-off. */
+  /** When the channel was added. Replacing it resets the backoff. */
   addedAt: Millis;
   isSending: boolean;
   hasWorked: boolean;
@@ -59,7 +62,7 @@ interface Options extends Pick<ApiContext, 'clock' | 'rng' | 'log' | 'clusterId'
 export class Outbox {
   readonly #options: Options;
   readonly #lanes = new Map<string, Lane>();
-  /** By the id of an alert. All channels and retries share one question to the cell. */
+  /** Log lines by alert ID, so all channels and retries share one request to the cell. */
   readonly #lines = new Map<string, Promise<string[]>>();
   #results: readonly Result[] = [];
 
@@ -67,12 +70,12 @@ export class Outbox {
     this.#options = options;
   }
 
-  /** What has happened, and is not stored yet. Its channel gets nothing more until then. */
+  /** Delivery results that are not stored yet. Their channels are paused until then. */
   get results(): readonly Result[] {
     return this.#results;
   }
 
-  /** @param stored the results that `state` shows */
+  /** @param stored the results already reflected in `state` */
   send(state: AlertState, situation: Situation<Incident>, stored: readonly Result[]): void {
     const { clock, clusterId, server } = this.#options;
     this.#results = this.#results.filter((result) => !stored.includes(result));
@@ -136,7 +139,7 @@ export class Outbox {
     wake();
   }
 
-  /** Returns the reason. */
+  /** Schedules a retry and returns the failure reason. */
   #failed({ name, kind }: AlertChannel, lane: Lane, id: string, error: unknown): string {
     const { clock, log, rng } = this.#options;
     // The text of any other error could hold the URL.

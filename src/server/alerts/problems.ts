@@ -1,4 +1,4 @@
-/** The problems of alerts themselves. */
+/** Reports problems with alert delivery. */
 
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import { justRun } from '../../base/core/advice.ts';

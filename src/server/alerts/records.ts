@@ -1,4 +1,4 @@
-/** Reads the records of alerts. */
+/** Keys and readers for the alert records. */
 import { SkepError } from '../../base/core/errors.ts';
 import { type AlertChannel, type AlertState, type Mute, noAlerts } from '../../model/alert.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -12,7 +12,7 @@ import { mutesInForce } from './core/audience.ts';
 import { closedText } from './core/health.ts';
 
 export const channelKey = (name: string): string => keyOf('alertChannel', { name });
-/** `skep secret` and containers name only keys below `sealed/secret/`. */
+/** Out of reach of `skep secret` and containers, which can only access keys under `sealed/secret/`. */
 export const targetKey = (name: string): string => sealedKey('alert', name);
 export const mutesKey = keyOf('alertMutes', {});
 export const alertStateKey = keyOf('alertState', {});
@@ -25,7 +25,7 @@ export const mutesOf = (state: ClusterState, now: Millis): Mute[] =>
 
 export const alertStateOf = (state: ClusterState): AlertState => state.alertState?.value ?? noAlerts;
 
-/** A damaged record counts as empty. Some messages then come twice, which is better than none at all. */
+/** Treats a corrupt record as empty. Some notifications are then sent twice, which is better than not at all. */
 export function alertStateIn(record: StoredRecord | undefined): AlertState {
   const decoded = record && decode('alertState', record.value);
   return decoded?.ok ? decoded.value : noAlerts;
@@ -33,7 +33,7 @@ export function alertStateIn(record: StoredRecord | undefined): AlertState {
 
 export type Opening = Pick<ApiContext, 'bbs' | 'vault'>;
 
-/** Throws a `SendError` when this server cannot decrypt it, and `Unavailable` when the store does not answer. */
+/** Throws a `SendError` if this server cannot decrypt the target, and `Unavailable` if the store does not respond. */
 export async function readTarget(context: Opening, name: string, signal: AbortSignal): Promise<AlertTarget> {
   const [record] = (await context.bbs.read([targetKey(name)], { signal })).records;
   return await openTarget(context, record, signal);

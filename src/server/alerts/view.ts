@@ -16,7 +16,10 @@ export function channelView({ v: _v, id, ...channel }: AlertChannel, state: Aler
   };
 }
 
-/** The record has the words of the first message. Where the incident is still there, the view has its words. */
+/**
+ * The record keeps the text of the first notification. For an ongoing incident, the view shows the current text
+ * instead.
+ */
 export function firingViews(
   state: AlertState,
   channels: readonly AlertChannel[],

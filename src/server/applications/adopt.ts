@@ -1,4 +1,4 @@
-/** Finds the Docker volumes that an application's new volumes stand for, and makes them its own. */
+/** Finds and adopts the Docker volumes that match an application's new volumes. */
 
 import { type Adoptable, type Adoption, adoptionsOf, type Choices } from '../../api/applications/adoption.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -13,7 +13,7 @@ import { recordOf } from '../volumes/adopt.ts';
 import { surveyCells } from '../volumes/survey.ts';
 import { isForEach, recordsOf } from './volumes.ts';
 
-/** Lists the entries of the file that may adopt a Docker volume, because a volume of theirs holds nothing yet. */
+/** Lists the file's volume entries that can adopt a Docker volume, because one of their volumes has no data yet. */
 function adoptablesOf(state: ClusterState, target: Revision): Adoptable[] {
   return target.volumes.flatMap(({ name, adopt: pattern, driver }): Adoptable[] => {
     const users = target.services
@@ -37,7 +37,9 @@ function adoptablesOf(state: ClusterState, target: Revision): Adoptable[] {
 const countVolumes = (lrps: readonly DesiredLrpSpec[]): number | 'cell' =>
   lrps.some(({ everyCell }) => everyCell) ? 'cell' : Math.max(1, ...lrps.map(({ instances }) => instances));
 
-/** Finds the Docker volumes that the new volumes of an application stand for. It asks no cell when all hold data. */
+/**
+ * Finds the Docker volumes that match an application's new volumes. Queries no cells if every volume already has data.
+ */
 export async function findAdoptions(
   context: ApiContext,
   target: Revision,
@@ -51,7 +53,7 @@ export async function findAdoptions(
     volumes.length === 0 ? undefined : await surveyCells(context, { volumes, isMeasured: true }, signal);
   const adoptions = survey ? adoptables.flatMap((entry) => adoptionsOf(entry, survey, choices)) : [];
 
-  // The same command may run again after it was interrupted, so a choice that is already true is fine.
+  // An interrupted command may be rerun, so accept a choice that has already been applied.
   for (const [name, cell] of Object.entries(choices.adopt ?? {})) {
     const known = state.volumes.all.get(volumeKey({ domain: target.name, name }))?.value.adopted;
     if ((adoptions.find((one) => one.name === name) ?? known)?.cellId === cell) continue;
@@ -67,7 +69,7 @@ export async function findAdoptions(
   return adoptions;
 }
 
-/** The records as they will be after the adoptions, so that the plan puts each instance where its data lies. */
+/** The volume records as they will be after adoption, so that the plan places each instance with its data. */
 export function withAdopted(
   volumes: ClusterState['volumes'],
   domain: string,

@@ -1,15 +1,18 @@
-/** The record of an application after steps of its apply have ended. */
+/** Updates an application's record as its deployment steps finish. */
 import type { Application, RevisionFacts, Step } from '../../model/application-record.ts';
 
 export const isOver = ({ state }: Step): boolean => state !== 'waiting' && state !== 'going';
 
-/** Why it failed. Undefined: no step has failed. */
+/** The reason for the first failed step, if any. */
 export function failureOf(steps: readonly Step[]): string | undefined {
   const failed = steps.find(({ state }) => state === 'failed');
   return failed && `${failed.kind === 'route' ? 'route ' : ''}${failed.name}: ${failed.text}`;
 }
 
-/** A step that keeps a service may inherit its watch. If that fails, the revisions with this version have not worked. */
+/**
+ * A `keep` step may inherit the watch period of an earlier update. If it fails, marks the revisions that deployed that
+ * version as failed.
+ */
 export function afterReturns(application: Application, returned: readonly Step[]): Application {
   const [newest, ...older] = application.history;
   const judged = older.map((facts): RevisionFacts => {
@@ -22,7 +25,7 @@ export function afterReturns(application: Application, returned: readonly Step[]
   return { ...application, history: [newest, ...judged] };
 }
 
-/** What has been removed is no longer the application's. The last step ends the apply. */
+/** Drops removed services and routes from the record, and ends the deployment once every step has finished. */
 export function afterSteps(application: Application, steps: readonly Step[], now: number): Application {
   const isRemoved = (kind: Step['kind'], name: string): boolean =>
     steps.some(

@@ -194,7 +194,7 @@ async function withDataWarning(
 ): Promise<Step> {
   const guid = guidOf(application, step.name);
   const lrp = guid && ownLrp(context.replica.state, application.name, guid);
-  // If no cell answers now, the plan of the first update still asks.
+  // If no cell responds now, the plan for the first update checks again.
   const folders = lrp ? await directoriesWithData(context, lrp, signal).catch(() => []) : [];
   if (folders.length === 0) return step;
   return {

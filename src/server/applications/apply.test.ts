@@ -1,4 +1,4 @@
-/** An apply from the request to the last instance, with the real brain on a virtual clock. */
+/** Tests deployments end to end, with the real brain on a virtual clock. */
 
 import { expect, test } from 'vitest';
 import {
@@ -53,7 +53,7 @@ async function running(spec = shop()): Promise<ApplicationWorld> {
   return world;
 }
 
-test('services start in their order, also when the leader changes, and a second apply changes nothing', async () => {
+test('services start in dependency order across a leader change, and redeploying changes nothing', async () => {
   const world = await ApplicationWorld.begin();
   await world.apply(shop());
   await world.until(() => world.started.length > 0);
@@ -81,7 +81,7 @@ test('services start in their order, also when the leader changes, and a second 
   expect((await world.plan(spec)).hasChanges).toBe(false);
 });
 
-test('a changed password makes one update of each service in their order, and shows nowhere', async () => {
+test('a changed password updates each service once, in order, and is never exposed', async () => {
   const world = await running();
   const next = shop({ password: 'second-value' });
   const plan = await world.plan(next);
@@ -97,7 +97,7 @@ test('a changed password makes one update of each service in their order, and sh
   }
 });
 
-test('a service that fails returns with its old password, and the old file then replaces nothing', async () => {
+test('a failed service rolls back to its old password, and redeploying the old file replaces nothing', async () => {
   const world = await running();
   const view = await world.up(shop({ password: 'second-value', db: 'exit 3' }));
   await world.pass(40_000);
@@ -114,7 +114,7 @@ test('a service that fails returns with its old password, and the old file then 
   expect(world.started).toEqual([]);
 });
 
-test('a rollback brings back definitions, passwords and routes', async () => {
+test('a rollback restores definitions, passwords and routes', async () => {
   const world = await running();
   await world.up({ ...shop({ password: 'second-value', web: 'serve more' }), routes: [] });
   expect(world.state.edge.routes.size).toBe(0);
@@ -127,7 +127,7 @@ test('a rollback brings back definitions, passwords and routes', async () => {
   expect((await world.plan(shop())).hasChanges).toBe(false);
 });
 
-test('the old file takes over from an update that hangs, and keeps the instances that still serve', async () => {
+test('deploying the old file supersedes a stuck update and keeps the instances that are still serving', async () => {
   const world = await running();
   await world.apply(shop({ web: 'hang' }));
   await world.pass(5_000);
@@ -137,7 +137,7 @@ test('the old file takes over from an update that hangs, and keeps the instances
   expect(world.lrp('web')?.generation).toBe(1);
 });
 
-test('a service that fails returns at the pace that is set for it', async () => {
+test('a failed service rolls back at its configured pace', async () => {
   const update = { steadyMs: 1_000, watchMs: 1_000, backPace: { atOnce: 3, steadyMs: 0 } };
   const only = (run: string) => buildShop([{ ...buildService('web', { run }), update }]);
   const world = await running(only('serve'));
@@ -166,7 +166,7 @@ test('with noOverlap an old instance keeps running when the new one would fit no
   expect(world.stopped).toEqual([]);
 });
 
-test('the way back has its own order, and is watched for as long as it says', async () => {
+test('a rollback uses its own order and watch period', async () => {
   const update = { noOverlap: true, steadyMs: 0, backPace: { noOverlap: false, watchMs: 40_000 } };
   const only = (run: string) => buildShop([{ ...buildService('web', { run }), update }]);
   const world = await running(only('serve'));
@@ -189,7 +189,7 @@ test('a new service that keeps crashing fails, and gets no route', async () => {
   expect((await world.up(shop())).state).toBe('up');
 });
 
-test('a service that left the file goes last, unless another one gets its port', async () => {
+test('a service dropped from the file is removed last, unless another service takes its port', async () => {
   const service = (name: string, hostPort: number) =>
     buildService(name, { service: { name, publish: [{ hostPort, containerPort: 80 }] } });
   const world = await running(buildShop([service('old', 8080), service('other', 8081)]));
@@ -201,7 +201,7 @@ test('a service that left the file goes last, unless another one gets its port',
   expect(world.stopped).toEqual(['old/0 1', 'other/0 1']);
 });
 
-test('down stops services in reverse order and keeps the secrets, until it is told to forget', async () => {
+test('down stops services in reverse order and keeps the secrets unless forget is set', async () => {
   const world = await running();
   await world.call('removeApplication', { params });
   expect((await world.ended()).state).toBe('down');
@@ -218,7 +218,7 @@ test('down stops services in reverse order and keeps the secrets, until it is to
   expect(records.map(({ key }) => key).filter((key) => key.includes('shop'))).toEqual([]);
 });
 
-test('down leaves the edge hosts time to drop a route before its service stops', async () => {
+test('down gives the edge hosts time to drop a route before its service stops', async () => {
   const world = await running();
   await world.call('removeApplication', { params });
   await world.ended();
@@ -241,7 +241,7 @@ test('the history is bounded, and keeps the last revision that worked', async ()
   expect(records).toHaveLength(history.length);
 });
 
-test('volumes that a later service mounts together get one home', async () => {
+test('volumes that a later service mounts together are placed on the same cell', async () => {
   const mounts = (...names: string[]) =>
     names.map((volume) => ({ kind: 'volume', volume, path: `/${volume}` }) as const);
   const world = await running(
@@ -255,7 +255,7 @@ test('volumes that a later service mounts together get one home', async () => {
   expect(volumes.map(({ home }) => home)).toEqual(Array(2).fill(world.instance('both')?.cellId));
 });
 
-test('a new service says where its image keeps data that no volume holds', async () => {
+test('a new service warns about image data that is in an anonymous volume', async () => {
   const world = await ApplicationWorld.begin();
   const images = ['bare:1', 'cache:1', 'db:1'];
   for (const image of images) world.imageVolumes.set(image, undefined);
@@ -275,7 +275,7 @@ test('a new service says where its image keeps data that no volume holds', async
   ]);
 });
 
-test('a successful deployment is logged as one', async () => {
+test('a successful deployment is recorded in the event log', async () => {
   const world = await running();
   const outcome = () => [...world.state.events.values()].find(({ type }) => type === 'application.ended');
 

@@ -1,4 +1,4 @@
-/** The basis of a plan: a hash of what it assumed. An apply is refused when the basis has changed. */
+/** A plan's basis is a hash of the state it assumed. The deployment is rejected if the basis has changed. */
 
 import { createHash } from 'node:crypto';
 import type { Adoption } from '../../api/applications/adoption.ts';
@@ -21,7 +21,7 @@ export const guidsOf = (
 const hashOf = (facts: unknown): string =>
   createHash('sha256').update(JSON.stringify(facts)).digest('hex').slice(0, 24);
 
-/** Changes when somebody changes the application. It is made of numbers of versions, and of no value. */
+/** Changes whenever the application is modified. Built from version numbers, never from secret values. */
 export function basisOf(
   state: ClusterState,
   application: Application | undefined,
@@ -32,8 +32,8 @@ export function basisOf(
 }
 
 /**
- * The apply compares again, and must not do more than the plan said. An image that was pushed since would update a
- * service, and a one-shot service that has failed since would run again.
+ * The deployment repeats the comparison and must not do more than was planned. Otherwise a newly pushed image would
+ * update a service, and a one-shot service that has since failed would rerun.
  */
 export function plannedBasis(
   services: readonly ServiceChange[],
@@ -52,7 +52,7 @@ export function plannedBasis(
   ]).slice(0, 12);
 }
 
-/** The part of the basis that stays the same while an apply stores its secrets. */
+/** The part of the basis that does not change when a deployment stores its secrets. */
 export function runningBasis(
   state: ClusterState,
   application: Application | undefined,
@@ -61,7 +61,7 @@ export function runningBasis(
   const lrps = [...guidsOf(application, spec)].sort().map((guid) => {
     const lrp = state.desired.get(guid)?.value;
     if (lrp === undefined || lrp.removedAt !== undefined) return guid;
-    // Skep itself changes the number of instances of these.
+    // Skep manages the instance count of global and autoscaled services.
     const number = lrp.everyCell ?? lrp.autoscale ?? lrp.instances;
     return [guid, lrp.epoch, lrp.generation, number, lrp.service];
   });

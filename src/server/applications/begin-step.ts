@@ -1,4 +1,4 @@
-/** Begins the step of a service, through the same functions as the commands that people type. */
+/** Starts a service's deployment step, using the same functions as the CLI commands. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService } from '../../model/application.ts';
@@ -16,7 +16,7 @@ import { hasOtherNotes } from './compare-services.ts';
 import { restartIfDue } from './dependant-restarts.ts';
 import { stuckIndexes, updateFor } from './service-change.ts';
 
-/** Returns the step as it is afterwards. It may be called again, because it first looks at what is there. */
+/** Returns the updated step. Safe to repeat, because it checks the current state first. */
 export async function beginStep(
   context: ApiContext,
   applying: Applying,
@@ -38,8 +38,8 @@ export async function beginStep(
 }
 
 /**
- * Volumes that a service mounts together need one home, and the brain learns that from its LRP. So such an LRP is
- * written without instances before another service takes the first of these volumes.
+ * Volumes that a service mounts together must share a home, which the brain infers from the LRP. So create that LRP
+ * with zero instances before another service uses any of them.
  */
 export async function announceVolumes(
   context: ApiContext,
@@ -53,7 +53,7 @@ export async function announceVolumes(
     );
     if (!isNew || state.desired.has(lrp.guid) || lrp.everyCell === true || volumeMounts(lrp).length < 2)
       continue;
-    // Names and ports come with its own step, because another service may still have them.
+    // Names and ports are added in the service's own step, because another service may still hold them.
     const { autoscale: _autoscale, service: _service, ...rest } = lrp;
     await createLrp(context, { ...rest, instances: 0 }, async () => revision.digests[lrp.guid], call).catch(
       unlessRefused,
@@ -61,12 +61,12 @@ export async function announceVolumes(
   }
 }
 
-/** The step itself meets the same refusal, and tells it. */
+/** Ignores a permanent error, because the step itself will hit it and report it. */
 function unlessRefused(error: unknown): void {
   if (!(error instanceof SkepError) || error.retryable) throw error;
 }
 
-/** Returns the number of the definition that is to run. */
+/** Returns the number of the definition that should run. */
 async function changeService(
   context: ApiContext,
   applying: Applying,
@@ -89,7 +89,7 @@ async function changeService(
   if (action === 'keep') await restartIfDue(context, applying, service, desired, call);
   if (action === 'repeat' || action === 'keep') return desired.generation;
   const message = `revision ${revision.number} of ${application.name}`;
-  // An earlier leader may have begun the update. It must not begin again after it has failed.
+  // A previous leader may have started this update. Do not start it again if it has failed.
   const begun = historyOf(state, desired).find((one) => one.message === message);
   if (begun !== undefined) return begun.number;
   if (hasOtherNotes(desired, lrp))
@@ -118,7 +118,10 @@ async function changeService(
   return definition;
 }
 
-/** Nobody has agreed to repeat a one-shot service that began or failed after the apply was stored. */
+/**
+ * Reruns stuck instances, except for a one-shot service that started or failed after the deployment was stored: the
+ * user has not confirmed that rerun.
+ */
 async function repeat(
   context: ApiContext,
   desired: DesiredLrp,

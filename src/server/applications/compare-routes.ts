@@ -13,12 +13,12 @@ import { withKnownPorts } from './image-ports.ts';
 
 export type RouteChange = ApplicationPlan['routes'][number] & { readonly isFirst?: boolean };
 
-/** The route as `skep route add` would store it. Throws what that would refuse. */
+/** Returns the route as `skep route add` would store it, and throws the same errors. */
 export function checkedRoute(route: RouteSpec, portsOf?: PortsOf): RouteSpec {
   const { protocol, host, path, listen, forwardAuth, ...settings } = route;
-  // `imagePort` is no port, so another one stands in for it during the check.
+  // `imagePort` is not a valid port, so substitute one for validation.
   const targets = route.targets.map((one) => ({ ...one, port: Math.max(one.port, 1) }));
-  // The ports that only an image names are known when its instances run.
+  // Ports that only the image exposes are unknown until its instances run.
   const all = targets.map(({ port }) => port);
   const change = {
     ...settings,
@@ -28,13 +28,13 @@ export function checkedRoute(route: RouteSpec, portsOf?: PortsOf): RouteSpec {
   };
   const place = { protocol, host, path, listen };
   const checked = changedRoute(place, undefined, change, portsOf ?? (() => ({ declared: all, all })));
-  // The plan checks the login service. The route does not wait for it, and lets nobody in until it answers.
+  // The plan validates the auth service. The route does not wait for it, and denies all requests until it responds.
   const whole = { ...checked, targets: route.targets, ...(forwardAuth && { forwardAuth }) };
   refuseUseless(whole);
   return whole;
 }
 
-/** The application's routes that left its file. */
+/** The application's routes that are no longer in its file. */
 export function goneRoutes(
   state: ClusterState,
   application: Application | undefined,
@@ -95,7 +95,7 @@ const plain = 'default';
 const settingsText = (route: RouteSpec): string =>
   settingsOf({ ...route, users: route.users?.map(({ name }) => name) }).join(', ') || plain;
 
-/** It names no hash of a password and no value of a header. */
+/** Never includes password hashes or header values. */
 function routeDifferences(before: RouteSpec, after: RouteSpec): Difference[] {
   const told = [
     { field: 'leads to', before: targetsText(before), after: targetsText(after) },

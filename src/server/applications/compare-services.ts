@@ -1,4 +1,4 @@
-/** Compares the services of an application with the LRPs that run. */
+/** Compares an application's services with the running LRPs. */
 
 import type { ServicePlan } from '../../api/applications/application-shapes.ts';
 import { watchDifferences } from '../../api/images/watch-text.ts';
@@ -31,7 +31,7 @@ import { isPaused, isStopped, stuckIndexes, updateFor } from './service-change.t
 export interface ServiceChange
   extends Pick<ServicePlan, 'name' | 'guid' | 'action' | 'isFirst' | 'differences' | 'dialled'> {
   readonly before?: DesiredLrp | undefined;
-  /** Absent: it is removed. */
+  /** Absent if the service is being removed. */
   readonly next?: DesiredLrp;
   /** Present when its instances are replaced. */
   readonly update?: Replacing;
@@ -42,23 +42,28 @@ export const startsAnew = ({ action, update }: ServiceChange): boolean =>
   action === 'create' || update !== undefined;
 
 export interface Comparing {
-  /** What runs. */
+  /** The current state. */
   readonly state: ClusterState;
-  /** The same with the secrets and routes after the apply. `desired` has only the LRPs of others that may clash. */
+  /**
+   * The state with the deployment's secrets and routes applied. `desired` holds only other owners' LRPs that could
+   * conflict.
+   */
   readonly after: ClusterState;
   readonly application: Application | undefined;
   /** The revision that should run now. */
   readonly current: Revision | undefined;
   readonly target: Revision;
   readonly kept: Kept;
-  /** The updates keep no snapshots. */
+  /** Skips the pre-update snapshots. */
   readonly noSnapshot: boolean | undefined;
   /** See `PlanRequest`. */
   readonly pendingImages?: readonly string[] | undefined;
   readonly now: number;
 }
 
-/** In the order of their dependencies, with removals last. Throws what `skep run` or `skep update` would refuse. */
+/**
+ * Returns the changes in dependency order, with removals last. Throws the same errors as `skep run` and `skep update`.
+ */
 export function compareServices(comparing: Comparing): ServiceChange[] {
   const { state, application, target, kept } = comparing;
   const desired = new Map(comparing.after.desired);
@@ -85,7 +90,7 @@ export function compareServices(comparing: Comparing): ServiceChange[] {
   return [...changes, ...gone.reverse()];
 }
 
-/** Puts the name of the service before a refusal. */
+/** Prefixes an error with the service name. */
 export function refusalOf(service: string, error: unknown): unknown {
   if (!(error instanceof SkepError)) return error;
   return new SkepError(error.code, `service ${service}: ${error.message}`, {
@@ -165,7 +170,7 @@ const differing = (field: string, before: string, after: string): Difference[] =
 
 function lrpDifferences(before: DesiredLrp, next: DesiredLrp, { lrp }: ApplicationService): Difference[] {
   const told = differencesOf(before, next).map((one) =>
-    // A version says nothing to somebody who has changed a value.
+    // A version number means nothing to a user who has changed a value.
     /^(secret|file) /.test(one.field) && withoutVersion(one.before) === withoutVersion(one.after)
       ? { field: one.field, before: 'as stored', after: 'changed' }
       : one,
@@ -190,7 +195,7 @@ const withoutVersion = (text: string | undefined): string | undefined => text?.r
 
 type Notes = Pick<DesiredLrp, 'annotation' | 'routes'>;
 
-/** An update does not carry these two fields. */
+/** Whether the annotation or routes differ. A rolling update does not apply these two fields. */
 export const hasOtherNotes = (a: Notes, b: Notes): boolean =>
   a.annotation !== b.annotation || JSON.stringify(a.routes) !== JSON.stringify(b.routes);
 
@@ -207,7 +212,7 @@ function repeatsOf(state: ClusterState, lrp: DesiredLrp): Difference[] {
   });
 }
 
-/** These replace no instance. */
+/** Differences that do not require replacing instances. */
 function policyDifferences(current: Revision | undefined, service: ApplicationService): Difference[] {
   const old = current?.services.find(({ name }) => name === service.name);
   if (old === undefined) return [];
@@ -230,7 +235,7 @@ function policyDifferences(current: Revision | undefined, service: ApplicationSe
   ];
 }
 
-/** Whether a service gets a port, a name or a volume of one that is removed, as after a renaming. */
+/** Whether a service takes over a port, name or volume from a removed service, as after a rename. */
 function takesFrom({ before, next }: ServiceChange, gone: DesiredLrp): boolean {
   const had = new Set(before === undefined ? [] : claimsOf(before));
   const freed = new Set(claimsOf(gone));

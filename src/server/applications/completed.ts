@@ -9,7 +9,7 @@ import type { ServiceChange } from './compare-services.ts';
 export const hasCompleted = (state: ClusterState, guid: ServiceChange['guid']): boolean =>
   [...(state.actual.get(guid)?.values() ?? [])].some((one) => one.ordinary?.value.state === 'COMPLETED');
 
-/** Those that an older release has run to their end, and that would now get Docker's defaults. */
+/** Services that completed under an older release and would now get Docker's defaults. */
 const rerun = (state: ClusterState, services: readonly ServiceChange[]): ServiceChange[] =>
   services.filter(
     ({ guid, before, next, update }) =>
@@ -19,7 +19,10 @@ const rerun = (state: ClusterState, services: readonly ServiceChange[]): Service
       hasCompleted(state, guid),
   );
 
-/** The revision in which they stay as they are, where nothing else differs. Undefined: there are none. */
+/**
+ * Returns a revision that leaves completed services unchanged if only the defaults differ, or undefined if there are
+ * none.
+ */
 export function sparingCompleted(
   state: ClusterState,
   target: Revision,
@@ -41,7 +44,7 @@ export const rerunWarnings = (state: ClusterState, services: readonly ServiceCha
       `${name} has already completed, but will RUN AGAIN even if you have not changed it, because this Skep version applies different container defaults than the version that ran it. If it must not run twice, remove it from the file, or deploy only other services: skep up SERVICE`,
   );
 
-/** For a plan without changes. `docker compose up SERVICE` would run the named ones again. */
+/** Warnings for a plan with no changes, where `docker compose up SERVICE` would rerun the named services. */
 export const idleWarnings = (
   state: ClusterState,
   services: readonly ServiceChange[],

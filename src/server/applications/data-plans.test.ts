@@ -1,4 +1,4 @@
-/** What `skep up` says and does about snapshots, and about the pauses of standby copies. */
+/** Tests how `skep up` plans and handles snapshots and the pauses for standby copies. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -19,7 +19,7 @@ import { volumeOf } from '../../store/core/volumes.ts';
 const shop = (image: string, more: Partial<ApplicationInput> = {}) =>
   buildShop([buildService('db', { image, mounts: [mountOf('data')] })], more);
 
-/** The shop runs, and has written 5 GiB. Only its home is as `canSnapshot` says. */
+/** Deploys the shop with 5 GiB of data. `canSnapshot` applies only to the volume's home. */
 async function running(canSnapshot: boolean) {
   const world = await ApplicationWorld.begin();
   await world.up(shop('db:1'));
@@ -36,7 +36,7 @@ async function running(canSnapshot: boolean) {
   return { world, lines, other: volume.home === 'a' ? 'b' : 'a' };
 }
 
-test('a waiver reaches the update through the records, and ends with it', async () => {
+test('noSnapshot survives a leader change and applies to one update only', async () => {
   const { world, lines } = await running(true);
   expect(await lines(shop('db:2'))).toContain(
     'takes a snapshot while the old instance is running: shop/data',
@@ -52,7 +52,7 @@ test('a waiver reaches the update through the records, and ends with it', async 
   expect([world.lrp('db')?.generation, world.lrp('db')?.noSnapshotFor]).toEqual([3, undefined]);
 });
 
-test('a waiver is refused for a user of one application, and beside an older server', async () => {
+test('noSnapshot is rejected for an application user, or if a server runs an older version', async () => {
   const { world } = await running(true);
   const input = { params: { name: 'shop' }, body: { spec: shop('db:2'), noSnapshot: true } };
   const ci: Caller = {
@@ -78,7 +78,7 @@ test('a waiver is refused for a user of one application, and beside an older ser
   await expect(world.call('startUpdate', update)).rejects.toThrow(said);
 });
 
-test('the plan says how long a new standby copy will pause, and only once', async () => {
+test('the plan estimates the pause for a new standby copy, but only once', async () => {
   const { world, lines, other } = await running(false);
   const withCopy = shop('db:1', { volumes: [{ name: 'data', standby: {} }] });
   const text = await lines(withCopy);

@@ -24,7 +24,7 @@ import { failoverDifferences, servicesMounting, whyIneligible, withVolumeFailove
 import type { Prepared } from './prepare.ts';
 import { recordsOf, type VolumeChange } from './volumes.ts';
 
-/** The deployment that converts a bind mount asks again, and waits for every host. */
+/** Can be short, because the deployment that converts a bind mount queries again and waits for every host. */
 const askDeadlineMs = 3_000;
 
 /** By volume name. */

@@ -1,4 +1,4 @@
-/** Looks at what Swarm and Compose have on the cells, and takes secrets from Swarm's containers. */
+/** Surveys Swarm and Compose resources on the cells, and imports secrets from Swarm containers. */
 import { authorize } from '../../api/access.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
@@ -29,7 +29,7 @@ const importSecret: Handler<'importSecret'> = async (context, { params: { name }
     });
   if (!state.cells.has(cellId))
     throw new SkepError('ResourceNotFound', `host ${cellId} was not found or is down`);
-  // The event log has the try before anything is read.
+  // Log the attempt before reading anything.
   const message = `requested a Swarm secret from container ${where.container.slice(0, 12)} on ${cellId}`;
   const line = putEvent(context, call, { type: 'secret.imported', subject: name, message, cellId });
   await write(context, call, [], () => ({ puts: [line], result: undefined }));

@@ -81,7 +81,9 @@ const getApplicationSpec: Handler<'getApplicationSpec'> = async (context, { para
   return { revision, spec: query.revision === undefined ? asItRuns(state, spec) : spec };
 };
 
-/** With what somebody has changed by hand, and with the old version of a service whose update failed. */
+/**
+ * Returns the spec as it is running, including manual changes and the old version of any service whose update failed.
+ */
 function asItRuns(state: ClusterState, spec: ApplicationSpec): ApplicationSpec {
   const services = spec.services.map((service) => {
     const lrp = ownLrp(state, spec.name, service.lrp.guid);
@@ -130,7 +132,7 @@ const authorOf = ({ rng, clock }: ApiContext, { actor }: Call) => ({
 export const applyApplication: Handler<'applyApplication'> = (context, { params, body }, call) =>
   applyCommit(context, params.name, body, call, undefined);
 
-/** @param commit of a followed repository, for the history */
+/** @param commit the followed repository's commit, recorded in the history */
 export async function applyCommit(
   context: ApiContext,
   name: string,
@@ -189,7 +191,7 @@ export async function applyCommit(
   return { revision, id: author.id };
 }
 
-/** A service that started on it would take the empty volume for its data. */
+/** Rejects a volume that has not been populated yet. A service would mistake the empty volume for its data. */
 function refuseUnfilled({ target, volumes }: Prepared): void {
   const volume = volumes.find(({ action }) => action === 'fill');
   if (volume === undefined) return;

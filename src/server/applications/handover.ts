@@ -1,6 +1,6 @@
 /**
- * Data that one service of an apply gives up and another one gets, as when a sidecar becomes a service of its own. The
- * second one waits, because both would write to it.
+ * Handles data that passes from one service to another in a deployment, as when a sidecar becomes its own service. The
+ * receiver waits, so that they never write at the same time.
  */
 import { SkepError } from '../../base/core/errors.ts';
 import type { Revision, Step } from '../../model/application-record.ts';
@@ -25,8 +25,8 @@ const writtenBy = (lrp: WithMounts | undefined): string[] =>
     .map((mount) => (mount.kind === 'volume' ? `volume ${mount.volume}` : `host directory ${mount.source}`));
 
 /**
- * Finds the data that one service stops writing and another one begins to write.
- * @param changes of services, and not of routes
+ * Finds the data that one service stops writing and another starts writing.
+ * @param changes service changes only, not routes
  */
 export function handoversOf(
   state: ClusterState,
@@ -38,7 +38,7 @@ export function handoversOf(
     const action = actions.get(name);
     if (action !== 'create' && action !== 'update') return [];
     const desired = action === 'update' ? state.desired.get(lrp.guid)?.value : undefined;
-    // An update in progress may still return to that definition.
+    // An update in progress may still roll back to that definition.
     const from = activeRollout(state, lrp.guid)?.change?.from;
     const before = writtenBy(
       desired && from !== undefined ? (lrpAt(state, desired, from) ?? desired) : desired,
@@ -71,9 +71,7 @@ export function waitsFor(
   return reached.has(last);
 }
 
-/**
- * Says which service waits for which. Throws when services exchange their data, because none of them could be first.
- */
+/** Warns which service waits for which. Throws if services swap their data, because neither could go first. */
 export function handoverWarnings(
   state: ClusterState,
   target: Services,

@@ -1,4 +1,4 @@
-/** Services whose data is in a directory of their host. */
+/** Tests services that keep their data in bind mounts. */
 import { expect, test } from 'vitest';
 import { ApplicationWorld, knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { specOf, translated } from '../../../test/kit/applications/compose-apps.ts';
@@ -16,7 +16,7 @@ async function allow(world: ApplicationWorld, ...ids: string[]): Promise<Applica
 }
 const begin = async (...ids: string[]) => await allow(await ApplicationWorld.begin(), ...ids);
 
-/** The keys of each service, by its name. */
+/** Builds a spec from a map of service names to Compose keys. */
 const fileOf = (services: Record<string, string>) =>
   specOf(
     translated(
@@ -34,7 +34,7 @@ async function down(world: ApplicationWorld): Promise<void> {
   await world.until(() => world.state.desired.size === 0);
 }
 
-test('services that share a directory run on one cell, also one that comes later', async () => {
+test('services that share a directory run on the same cell, including one added later', async () => {
   const world = await begin('a', 'b');
   const three = { app: data, cron: data, web: 'volumes: ["/srv/data/www:/www:ro"]' };
   expect((await world.plan(fileOf(three))).warnings).toEqual([
@@ -47,7 +47,7 @@ test('services that share a directory run on one cell, also one that comes later
   expect(others).toEqual([home, home, home]);
 });
 
-test('the cell outlives skep down, until the file names another one', async () => {
+test('the chosen cell is kept after skep down, until the file specifies another', async () => {
   const world = await begin('a', 'b');
   await world.call('cordonCell', { params: { id: 'a' }, body: {} });
   await world.up(fileOf({ db: data }));
@@ -60,7 +60,7 @@ test('the cell outlives skep down, until the file names another one', async () =
   expect(cellsOf(world, 'db')).toEqual(['a']);
 });
 
-test('the only cell that allows the directory is kept when a second one comes', async () => {
+test('a service stays on its cell when a second cell allows the directory', async () => {
   const world = await begin('b');
   expect((await world.plan(fileOf({ db: data }))).warnings).toEqual([]);
   await world.up(fileOf({ db: data }));
@@ -70,7 +70,7 @@ test('the only cell that allows the directory is kept when a second one comes', 
   expect(cellsOf(world, 'db')).toEqual(['b']);
 });
 
-test('what runs without a fixed cell is not replaced for it, and gets its own with the next change', async () => {
+test('an unpinned service is not replaced just to pin it, but is pinned at its next change', async () => {
   const world = await begin('a', 'b');
   const ruled = `${data}, x-skep: {lrp: {placement: {constraints: [node.id != a]}}}`;
   await world.up(fileOf({ db: ruled }));
@@ -87,14 +87,14 @@ test('what runs without a fixed cell is not replaced for it, and gets its own wi
 test.each([
   ['do not fit on one cell', { app: `${data}, mem_limit: 1500m`, cron: `${data}, mem_limit: 1500m` }],
   ['have several instances', { app: `${data}, scale: 2`, cron: data }],
-])('services that %s start all the same, with a warning', async (_why, services) => {
+])('services that %s still start, with a warning', async (_why, services) => {
   const world = await begin('a', 'b');
   const { warnings } = await world.plan(fileOf(services));
   expect(warnings).toContainEqual(expect.stringMatching(/^each host has its own \/srv\/data/));
   expect((await world.up(fileOf(services))).state).toBe('up');
 });
 
-test('directories that nobody writes, and those of the system, bind nothing', async () => {
+test('a directory that is only mounted read-only does not pin a service', async () => {
   const world = await begin('a', 'b');
   const reader = 'volumes: ["/srv/data:/data:ro"]';
   await world.up(fileOf({ one: reader, two: reader }));

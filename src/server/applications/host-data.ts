@@ -1,7 +1,7 @@
 /**
- * A path of the host is another directory on each cell, but a Compose file means one. So the services that share such
- * data get a constraint for one cell. It is part of the revision, and so outlives `skep down` and `skep stop`.
- * host-paths.ts warns where that is not possible.
+ * A bind mount is a different directory on each cell, but a Compose file assumes there is only one. So services that
+ * share such data are pinned to one cell. The constraint is part of the revision, so it survives `skep down` and `skep
+ * stop`. host-paths.ts warns when pinning is not possible.
  */
 
 import { listed } from '../../api/applications/application-text.ts';
@@ -18,7 +18,7 @@ type Service = Revision['services'][number];
 /** The cell of each LRP. */
 type Pins = ReadonlyMap<string, string>;
 
-/** The mounts of host directories that may tie an LRP to a cell. */
+/** The bind mounts that may tie an LRP to a cell. */
 const hostMountsOf = (lrp: DesiredLrpSpec) =>
   allMounts(lrp).flatMap((one) =>
     one.kind === 'host' && !lrp.everyCell && !systemPath.test(one.source) ? one : [],
@@ -51,7 +51,7 @@ function pinOf(lrp: DesiredLrpSpec | undefined): string | undefined {
   return second === undefined ? /^node\.id == (\S+)$/.exec(only)?.[1] : undefined;
 }
 
-/** Whether Skep may choose its cell: the file says nothing about where its one instance runs. */
+/** Whether Skep may choose the cell: the service has at most one instance and no placement rules. */
 const isFree = ({ lrp: { placement, instances, autoscale } }: Service): boolean =>
   (placement.constraints ?? placement.sameCellAs ?? autoscale) === undefined && instances <= 1;
 
@@ -65,7 +65,7 @@ const withPins = (target: Revision, pins: Pins): Revision => ({
   }),
 });
 
-/** The pins of what runs, or ran before `skep down`. A cell that was forgotten has no data to go back to. */
+/** The current pins, or those from before `skep down`. Ignores forgotten cells, which have no data to return to. */
 function earlierPins({ state, current, target, kept }: Comparing, members: readonly Service[]): Pins {
   return new Map(
     members.flatMap(({ lrp: { guid } }) => {
@@ -113,18 +113,18 @@ interface Pinned<Compared> {
 /** Services that share data. */
 interface Group {
   readonly members: readonly Service[];
-  /** Those that get a pin now. */
+  /** The members that still need a pin. */
   readonly unpinned: readonly Service[];
-  /** The cell that has their data. Undefined: none is known. */
+  /** The cell that has their data, if known. */
   readonly dataCell: string | undefined;
 }
 
-/** Each cell that is tried costs an auction. */
+/** Trying a cell takes one simulated auction. */
 const triedCellsMax = 3;
 
 /**
- * Compares the services with what runs, and pins those that share data on the host to one cell. Only a service that
- * gets new instances anyway is pinned, so none is replaced for that alone.
+ * Compares the services with the running LRPs, and pins those that share host data to one cell. Only pins services that
+ * get new instances anyway, so pinning never causes a replacement.
  */
 export async function compareOnOneCell<Compared extends WithChanges>(
   comparing: Comparing,
@@ -153,7 +153,7 @@ const needsPin = ({ pins, compared }: Pinned<WithChanges>, service: Service): bo
   isFree(service) &&
   !pins.has(service.lrp.guid);
 
-/** The cell on which a service has its data. A reader has none where it runs, so it follows the writers. */
+/** The cell that holds a service's data. A read-only service has no data of its own, so it follows the writers. */
 function dataCellOf(state: ClusterState, pins: Pins, service: Service): string | undefined {
   const { lrp } = service;
   return lrp.placement.sticky ? (pins.get(lrp.guid) ?? pinOf(lrp) ?? homeOf(state, service)) : undefined;
@@ -178,11 +178,11 @@ async function pinGroup<Compared extends WithChanges>(
     if (played?.unplaced.length === withoutPins?.unplaced.length) return { pins, compared };
   }
 
-  // What does not fit on one cell must start all the same.
+  // A group that does not fit on one cell must still start.
   return plan;
 }
 
-/** Warns when Skep has chosen one of several cells for a group, because the data may lie on another. */
+/** Warns when Skep has chosen one of several cells for a group, because the data may be on another. */
 function choiceWarnings(state: ClusterState, pins: Pins, { members, unpinned, dataCell }: Group): string[] {
   const [first] = unpinned;
   const chosen = first && dataCell === undefined ? pins.get(first.lrp.guid) : undefined;

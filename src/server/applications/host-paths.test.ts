@@ -25,7 +25,7 @@ const warningsOf = async (world: ApplicationWorld, services: string) =>
 const db = 'db: {image: db, scale: 2, volumes: ["/srv/db:/data"]}';
 const on = (cell: string) => `deploy: {placement: {constraints: [node.hostname == ${cell}]}}`;
 
-test('a service of two instances that writes to a path of two cells is warned each time that it starts from nothing', async () => {
+test('warns on every fresh start of a two-instance service that writes to a path allowed on two cells', async () => {
   const world = await worldWhere('a', 'b');
   const warning =
     /^each host has its own \/srv\/db \(a, b\), so db may start without its data\. Use a volume/;
@@ -37,7 +37,7 @@ test('a service of two instances that writes to a path of two cells is warned ea
   expect(await warningsOf(world, db)).toEqual([expect.stringMatching(warning)]);
 });
 
-test('services that share a path are warned until all name the same cell', async () => {
+test('warns about services that share a path unless all are constrained to the same cell', async () => {
   const world = await worldWhere('a', 'b');
   const both = (first: string, second: string) =>
     `app: {image: a, volumes: ["/srv/up/new:/u"], ${on(first)}}, web: {image: w, volumes: ["/srv/up:/u:ro"], ${on(second)}}`;

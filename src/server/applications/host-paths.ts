@@ -1,4 +1,4 @@
-/** A path of the host is another directory on each cell. The plan says so where that can hide or split data. */
+/** A bind mount is a different directory on each cell. Warns in the plan when that could hide or split data. */
 
 import { listed } from '../../api/applications/application-text.ts';
 import { isWithin, systemPath } from '../../model/host-mounts.ts';
@@ -7,7 +7,7 @@ import { hostDirectoriesOf } from '../../store/core/volumes.ts';
 import { possibleCells } from '../mounts/data-places.ts';
 import type { ServiceChange } from './compare-services.ts';
 
-/** An instance that runs stays on its cell. So only a start from nothing chooses one. */
+/** A running instance stays on its cell, so only a new instance chooses one. */
 const choosesCells = ({ before, next }: ServiceChange): boolean =>
   (next?.instances ?? 0) > (before?.placement.sticky ? before.instances : 0);
 

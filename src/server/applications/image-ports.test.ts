@@ -1,4 +1,4 @@
-/** Routes that leave their port to the image. */
+/** Tests routes that take their port from the image. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -21,7 +21,7 @@ async function begin(): Promise<ApplicationWorld> {
 
 const portOf = (world: ApplicationWorld) => world.state.edge.routes.get('shop.test')?.value.targets[0]?.port;
 
-test('the route takes the only port of the image, and follows it through an update and a rollback', async () => {
+test("the route uses the image's only port, and follows it through an update and a rollback", async () => {
   const world = await begin();
   expect((await world.plan(shop('web:1'))).routes[0]?.differences).toEqual([
     { field: 'leads to', after: 'shop_web on the port exposed by its image' },
@@ -35,7 +35,7 @@ test('the route takes the only port of the image, and follows it through an upda
 test.each([
   ['two:1', 'exposes ports 80, 443, so the route must specify a port: {name: shop.test, port: 80}'],
   ['none:1', 'exposes no TCP ports'],
-])('with the image %s the route fails, and says what to write', async (image, text) => {
+])('the route fails for image %s and explains why', async (image, text) => {
   const world = await begin();
   const view = await world.up(shop(image));
   expect(stepsOf(view)).toEqual(['web create done', 'shop.test create failed']);

@@ -1,4 +1,7 @@
-/** A route may leave its port to the image. Only a running instance shows which ports the image names. */
+/**
+ * Resolves routes that take their port from the image. An image's exposed ports are only known once an instance is
+ * running.
+ */
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { Revision } from '../../model/application-record.ts';
@@ -8,7 +11,7 @@ import { tcpPortsOf } from '../../model/service.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { containerPortsOf, instancesOf } from '../routes/ports.ts';
 
-/** While no instance runs, the port that the route has so far counts. */
+/** Falls back to the route's current port while no instance is running. */
 function candidates(state: ClusterState, route: RouteSpec, guid: ProcessGuid): number[] {
   const lrp = state.desired.get(guid)?.value;
   if (lrp === undefined) return [];
@@ -18,7 +21,7 @@ function candidates(state: ClusterState, route: RouteSpec, guid: ProcessGuid): n
   const had = state.edge.routes.get(routeName(route))?.value.targets.find((one) => one.guid === guid);
   const ofImage = all.filter((port) => !declared.includes(port));
   if (ofImage.length > 0) return ofImage;
-  // Another route of the service may name the same port, which then counts as declared.
+  // Another route to the service may specify the same port, which makes it a declared port.
   return had !== undefined && (all.length === 0 || all.includes(had.port)) ? [had.port] : all;
 }
 
@@ -27,7 +30,7 @@ const withPorts = (route: RouteSpec, portOf: (guid: ProcessGuid) => number): Rou
   targets: route.targets.map((one) => (one.port === imagePort ? { ...one, port: portOf(one.guid) } : one)),
 });
 
-/** For a plan. The port stays open where the apply changes the image or the ports of the service. */
+/** Resolves ports for a plan. A port stays unresolved if the deployment changes the service's image or ports. */
 export const withKnownPorts = (
   state: ClusterState,
   { services, digests }: Revision,
@@ -44,7 +47,9 @@ export const withKnownPorts = (
     return isSame && second === undefined ? only : imagePort;
   });
 
-/** For the step of the route, which comes after its services. Throws when an image does not name exactly one port. */
+/**
+ * Resolves ports for the route's step, which runs after its services. Throws unless the image exposes exactly one port.
+ */
 export const withImagePorts = (state: ClusterState, route: RouteSpec): RouteSpec =>
   withPorts(route, (guid) => {
     const ports = candidates(state, route, guid);

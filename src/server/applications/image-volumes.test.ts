@@ -19,7 +19,7 @@ async function worldWith(volumes: string[] | undefined): Promise<ApplicationWorl
   return world;
 }
 
-test('it gets a volume that stays through an update, also when nobody can ask the image any more', async () => {
+test('an image VOLUME gets a volume that survives an update, even if the new image cannot be inspected', async () => {
   const world = await worldWith(['/data/']);
   expect(planEntries(await world.plan(shopOf())).entries.flat()).toContain(
     'mount /data: volume db-data, because the image declares a VOLUME there',
@@ -39,7 +39,7 @@ test('it gets a volume that stays through an update, also when nobody can ask th
   expect((await world.plan(shopOf({ image: 'db:2' }))).hasChanges).toBe(false);
 });
 
-test('an image that no cell has: the plan says what is at stake, and only an update adds the volume', async () => {
+test('warns if no cell has the image, and adds the volume only at the next update', async () => {
   const world = await worldWith(undefined);
   expect((await world.plan(shopOf())).warnings.join()).toContain(
     'cannot check which VOLUME paths the image for db declares',
@@ -55,7 +55,7 @@ test('an image that no cell has: the plan says what is at stake, and only an upd
   expect(world.lrp('db')?.mounts).toEqual([own]);
 });
 
-test('a migration from the image of its database has no data at stake', async () => {
+test('a migration job that uses the database image has no data to lose', async () => {
   const world = await worldWith(['/data']);
   const job = { completes: 'must' } as const;
   await world.apply(shopOf(job));
@@ -63,14 +63,14 @@ test('a migration from the image of its database has no data at stake', async ()
   expect((await world.plan(shopOf({ ...job, memoryMb: 64 }))).services[0]?.deletes).toEqual([]);
 });
 
-test('a cell that is busy for a moment is asked again', async () => {
+test('retries a cell that is briefly busy', async () => {
   const world = await worldWith(['/data']);
-  // Both cells miss the question about the digest, and the first one about the folders.
+  // Both cells miss the digest query and the first query for the `VOLUME`s.
   world.missedImageQuestions = 4;
   expect((await world.plan(shopOf())).volumes).toMatchObject([{ name: own.volume, action: 'create' }]);
 });
 
-test('a tmpfs at the path does without a volume, and an update has nothing to delete', async () => {
+test('a path with a tmpfs gets no volume, and an update has nothing to delete', async () => {
   const world = await worldWith(['/data']);
   const tmpfs = [{ path: '/data' }];
   await world.up(shopOf({ tmpfs }));
@@ -78,7 +78,7 @@ test('a tmpfs at the path does without a volume, and an update has nothing to de
   expect((await world.plan(shopOf({ tmpfs, memoryMb: 64 }))).services[0]?.deletes).toEqual([]);
 });
 
-test('it does not take the name of another volume', async () => {
+test('a generated name does not collide with another volume', async () => {
   const world = await worldWith(['/data']);
   const shop = shopOf({ mounts: [{ kind: 'volume', volume: 'db-data', path: '/other' }] });
   await world.up(shop);
@@ -86,7 +86,7 @@ test('it does not take the name of another volume', async () => {
   expect((await world.plan(shop)).hasChanges).toBe(false);
 });
 
-test('a volume without a name that leaves the file is no longer mounted', async () => {
+test('an anonymous volume that is removed from the file is no longer mounted', async () => {
   const world = await worldWith([]);
   await world.up({ ...shopOf({ mounts: [own] }), volumes: [{ name: own.volume }] });
   expect((await world.plan(shopOf())).volumes).toMatchObject([{ name: own.volume, action: 'leave' }]);
@@ -102,13 +102,16 @@ const shopAbove = (lrp: Parameters<typeof buildService>[1] = {}) => ({
 test.each([
   [1, [above]],
   [2, [above, below]],
-])('below a volume that %i instances mount, the service gets %j', async (instances, mounts) => {
-  const world = await worldWith([below.path]);
-  await world.up(shopAbove({ instances }));
-  expect(world.lrp('db')?.mounts).toEqual(mounts);
-});
+])(
+  'with a VOLUME inside a volume that %i instances mount, the service gets %j',
+  async (instances, mounts) => {
+    const world = await worldWith([below.path]);
+    await world.up(shopAbove({ instances }));
+    expect(world.lrp('db')?.mounts).toEqual(mounts);
+  },
+);
 
-test('one that has a volume keeps it when it could join the one above', async () => {
+test('a VOLUME keeps its own volume even if it could use the enclosing one', async () => {
   const world = await worldWith([below.path]);
   await world.up(shopAbove({ instances: 2 }));
   await world.up(shopAbove({ memoryMb: 64 }));
@@ -131,20 +134,20 @@ test.each([
   ['shop_db/0', [above]],
   ['shop_side/0', [above, below]],
   [undefined, [above, below]],
-])('below a shared volume where the directory is of %s, a new service gets %j', async (owner, mounts) => {
+])('if the directory inside a shared volume belongs to %s, a new service gets %j', async (owner, mounts) => {
   const { world, shop } = await withSidecar(owner);
   await world.up(shop);
   expect(world.lrp('db')?.mounts).toEqual(mounts);
 });
 
-test('no new volume covers the directory of a service that had another name', async () => {
+test('a new volume never hides the directory of a renamed service', async () => {
   const { world, shop } = await withSidecar('blog_db/0');
   await expect(world.plan(shop)).rejects.toThrow("volume shop/pg contains blog_db/0's data for that path");
   await world.up(shopAbove());
   expect(world.lrp('db')?.mounts).toEqual([above]);
 });
 
-test('a plan that adopts a volume says that the VOLUME below it does not come along', async () => {
+test('warns that adopting a volume does not include a VOLUME nested in it', async () => {
   const world = await worldWith([below.path]);
   const shop = { ...shopAbove(), volumes: [{ name: above.volume, adopt: 'shop_pg' }] };
   expect((await world.plan(shop)).warnings).toEqual([]);
@@ -158,7 +161,7 @@ test('a plan that adopts a volume says that the VOLUME below it does not come al
 test.each([
   [above.path, below.path],
   [below.path, above.path],
-])('a plan warns when a mount goes from %s to %s', async (from, to) => {
+])('warns when a mount moves from %s to %s', async (from, to) => {
   const world = await worldWith([below.path]);
   await world.up(shopAbove({ mounts: [{ ...above, path: from }] }));
   const { warnings, services } = await world.plan(shopAbove({ mounts: [{ ...above, path: to }] }));
@@ -166,7 +169,7 @@ test.each([
   expect(services[0]?.startsWithout).toEqual([below.path]);
 });
 
-test('the commands that bring a volume over include the one that is mounted inside it', async () => {
+test('the suggested rename commands include a nested volume', async () => {
   const { world, shop } = await withSidecar(undefined);
   await world.server.put(
     volumeKey({ domain: 'shop', name: 'pg' }),

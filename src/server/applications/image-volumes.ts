@@ -1,6 +1,6 @@
 /**
- * Compose keeps the data in a `VOLUME` of the image, also when the file mounts nothing there. So each such directory gets
- * the volume that it would get if the file listed it without a name, unless the cell stores it in the volume above.
+ * Compose preserves the data in an image's `VOLUME` even if the file mounts nothing there. So each such directory is
+ * treated as an anonymous volume in the file, unless the cell stores it in the enclosing volume.
  */
 
 import type { Adoption } from '../../api/applications/adoption.ts';
@@ -28,14 +28,14 @@ import { type Comparing, compareServices, type ServiceChange, startsAnew } from 
 import { hasJoined, missedData } from './joined.ts';
 
 type VolumeMount = ReturnType<typeof volumeMounts>[number];
-/** The `VOLUME`s of an image. Undefined: no cell that answered has it. */
+/** An image's `VOLUME`s, or undefined if no responding cell has the image. */
 type Declared = readonly string[] | undefined;
 
-/** A cell has only a second for its answer, and data depends on it. */
+/** Retry, because a cell has only a second to respond and data is at stake. */
 const triesMax = 3;
 
 interface Compared {
-  /** With the mounts that the images ask for. */
+  /** Includes the mounts for the images' `VOLUME`s. */
   readonly target: Revision;
   readonly services: readonly ServiceChange[];
   readonly dataWarnings: readonly string[];
@@ -51,13 +51,13 @@ interface ServiceImage {
 
 interface ServiceNeeds extends ServiceImage {
   readonly getsNewInstances: boolean;
-  /** Those of `declared` that the cell does not store in the volume above them. */
+  /** The paths in `declared` that the cell does not store in an enclosing volume. */
   readonly separate: Declared;
 }
 
 /**
- * Compares the services with what runs, and adds a volume for each `VOLUME` of their images. A new mount would delete
- * what a container has there, so only a service that gets new instances anyway gets one.
+ * Compares the services with the running LRPs, and adds a volume for each image `VOLUME`. A new mount would discard the
+ * container's data at that path, so it is only added to services that get new instances anyway.
  */
 export async function compareKeepingData(
   context: ApiContext,
@@ -90,7 +90,7 @@ export async function compareKeepingData(
   };
 }
 
-/** Asks the cells for the `VOLUME`s of each service, and finds the mounts that it has for them already. */
+/** Queries the cells for each service's `VOLUME`s, and finds the existing mounts for them. */
 async function inspectImages(
   context: ApiContext,
   comparing: Comparing,
@@ -124,7 +124,7 @@ async function findNeeds(
   if (candidates === undefined || !getsNewInstances)
     return { ...image, getsNewInstances, separate: candidates };
 
-  // A new volume would hide data that has joined the volume above, and only the cell may remember that.
+  // A new volume would hide data stored in the enclosing volume, which only the cell may still know about.
   const joined: string[] = [];
   for (const path of unkept(candidates, service.lrp).map(plainDirectory)) {
     if (hasOwnVolume(comparing, image, path)) continue;
@@ -160,7 +160,7 @@ function findMissedData(
   return missedData(service, declared.map(plainDirectory), lrpBefore(comparing, service), adoptions);
 }
 
-/** Adds to a change the mounts that a new service gets for its image, and the directories in which it starts empty. */
+/** Annotates a change with the mounts added for a new service's image, and the directories that will start empty. */
 function explainChange(
   change: ServiceChange,
   mounts: readonly VolumeMount[] = [],
@@ -181,14 +181,14 @@ function explainChange(
 const lrpBefore = ({ state, current, target }: Comparing, { name, lrp }: ApplicationService) =>
   ownLrp(state, target.name, lrp.guid) ?? current?.services.find((one) => one.name === name)?.lrp;
 
-/** Those of the directories whose data goes with the container. */
+/** Returns the directories whose data is deleted with the container. */
 export function unkept(folders: readonly string[], lrp: DesiredLrpSpec | Sidecar): string[] {
   const carried = usesOf({ secrets: lrp.secrets, files: lrp.files }).map(pathOf);
   const paths = unmounted(folders, lrp).map((folder) => folder.replace(/\/+$/, ''));
   return [...new Set(paths)].filter((path) => !carried.includes(path)).sort();
 }
 
-/** Asks for the `VOLUME`s of the image of a service. A cell that runs this image is asked alone. */
+/** Looks up the `VOLUME`s of a service's image. If a cell is running the image, only that cell is queried. */
 async function askImage(
   context: ApiContext,
   { digests }: Revision,
@@ -203,7 +203,7 @@ async function askImage(
   return await declaredBy(context, image, runner ? [runner] : askable(context, state), signal);
 }
 
-/** Asks these cells for the `VOLUME`s of an image. While none has it, the silent ones are asked again. */
+/** Queries `cells` for an image's `VOLUME`s. Retries unresponsive cells as long as no cell has reported the image. */
 export async function declaredBy(
   context: ApiContext,
   image: string,
@@ -220,7 +220,7 @@ export async function declaredBy(
   return undefined;
 }
 
-/** Whether the directory has a volume of its own: a mount, or a volume that an earlier mount has left. */
+/** Whether the directory has its own volume, either mounted or left over from an earlier mount. */
 const hasOwnVolume = (
   { state, target }: Comparing,
   { service, mounts }: ServiceImage,
@@ -229,7 +229,7 @@ const hasOwnVolume = (
   mounts.some((one) => one.path === path) ||
   volumeOf(state, { domain: target.name, name: `${unnamedVolumeOf(service.name, path)}.0` }) !== undefined;
 
-/** Whether the cell stores the directory in the volume above it. One that has a volume of its own keeps that. */
+/** Whether the cell stores the directory in the enclosing volume. A directory with its own volume keeps it. */
 function staysInVolumeAbove(comparing: Comparing, image: ServiceImage, path: string): boolean {
   const { state, current, target } = comparing;
   const { name, lrp } = image.service;
@@ -237,7 +237,7 @@ function staysInVolumeAbove(comparing: Comparing, image: ServiceImage, path: str
   if (mount === undefined || mount.readOnly === true) return false;
   if (hasOwnVolume(comparing, image, path) || hasDriver(comparing, mount.volume)) return false;
 
-  // It may have joined before others came to share the volume. A new volume would hide that data.
+  // The data may have been stored there before the volume became shared. A new volume would hide it.
   const first = state.actual.get(lrp.guid)?.get(0)?.ordinary?.value;
   if (first?.imageData?.folders.some((one) => pathIn(one) === path && one.place !== 'container')) return true;
   if (first === undefined && isOnlyUser(current?.services ?? [], name, mount)) return true;
@@ -257,7 +257,7 @@ function isOnlyUser(services: Revision['services'], name: string, mount: VolumeM
   return users.length > 0 && users.every((one) => one.name === name && writesAlone(one.lrp, mount));
 }
 
-/** The mounts that the service has for its image so far. They stay, even if no cell can be asked now. */
+/** The service's existing mounts for image `VOLUME`s. They are kept even if no cell can be queried. */
 function existingMounts(
   comparing: Comparing,
   service: ApplicationService,
@@ -272,15 +272,15 @@ function existingMounts(
     const isMountedByFile = volumeMounts(lrp).some((mount) => mount.volume === volume && mount.each);
     if (each !== true || !hasGeneratedName || isMountedByFile) return false;
 
-    // A mount that the file has dropped stays only if the image asks for it.
+    // A mount that was removed from the file is kept only if the image declares it.
     const wasInFile = comparing.current?.volumes.some((one) => one.name === volume) === true;
     return unkept(wasInFile && declared ? declared : [path], lrp).includes(path);
   });
 }
 
 /**
- * Chooses a mount for each directory: the existing one, or a new volume with a free name.
- * @param taken the names of the application's volumes. It gets the new ones
+ * Chooses a mount for each directory: the existing one, or a new volume with an unused name.
+ * @param taken the application's volume names. New names are added to it
  */
 function chooseMounts(
   { name, lrp }: ApplicationService,
@@ -294,7 +294,7 @@ function chooseMounts(
     for (let number = 2; taken.has(volume); number++) volume = `${unnamedVolumeOf(name, path)}-${number}`;
     const mount = existing.find((one) => one.path === path) ?? { kind: 'volume', volume, each: true, path };
 
-    // An image may name a path that cannot be mounted, or too many.
+    // An image may declare too many paths, or one that cannot be mounted.
     if (!mountsSchema.safeParse([...(lrp.mounts ?? []), ...mounts, mount]).success) continue;
     taken.add(mount.volume);
     mounts.push(mount);
@@ -331,7 +331,7 @@ function unknownImageWarnings(
   ];
 }
 
-/** Warns about the `VOLUME`s of a service that are still in no volume after the apply. */
+/** Warns about `VOLUME`s that will still have no volume after the deployment. */
 function noVolumeWarnings(needs: ServiceNeeds): string[] {
   const paths = unkept(needs.separate ?? [], lrpWithMounts(needs));
   if (paths.length === 0) return [];

@@ -1,4 +1,6 @@
-/** The data of a `VOLUME` below a mount: whether it has joined that volume, and when a plan would leave it behind. */
+/**
+ * Checks whether a nested `VOLUME` is stored in its enclosing volume, and whether a plan would leave its data behind.
+ */
 import type { Adoption } from '../../api/applications/adoption.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService } from '../../model/application.ts';
@@ -15,8 +17,8 @@ import { recordsOf } from './volumes.ts';
 const deadlineMs = 10_000;
 
 /**
- * Whether the service has its data at `path` in the volume above. After `skep down` only the mark in the volume remembers
- * that. Throws when a new volume may hide data that no service claims.
+ * Whether the service's data at `path` is stored in the enclosing volume. After `skep down`, only a marker in the
+ * volume records that. Throws if a new volume could hide data that no service claims.
  */
 export async function hasJoined(
   context: ApiContext,

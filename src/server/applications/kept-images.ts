@@ -1,4 +1,4 @@
-/** A file that still names the image from before an automatic update must not take that update back. */
+/** Prevents a file that still specifies the old image from reverting an automatic update. */
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { Defined } from '../../model/definition.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
@@ -11,7 +11,7 @@ type Image = Pick<Defined, 'image' | 'imageDigest'>;
 
 export interface KeptImages {
   readonly spec: ApplicationSpec;
-  /** By LRP. After `skep down` it is what ran last, so that a database does not meet its data in an older version. */
+  /** Keyed by LRP. After `skep down` this is the last image that ran, so that a database is not downgraded. */
   readonly images: ReadonlyMap<ProcessGuid, Image>;
   readonly warnings: readonly string[];
 }

@@ -1,4 +1,4 @@
-/** `skep up SERVICE`, and services whose profile is off. */
+/** Tests `skep up SERVICE` and services whose profile is inactive. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -50,7 +50,7 @@ const shop = (tag: number, run = 'serve') =>
     },
   );
 
-test('it changes the service and what that depends on, and nothing of the others', async () => {
+test('updates only the selected service and its dependencies', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(shop(1));
   const worker = world.lrp('worker');
@@ -87,7 +87,7 @@ test('it changes the service and what that depends on, and nothing of the others
   expect(routes(world)).toHaveLength(4);
 });
 
-test('its revision has the others as they run, and not the version that failed', async () => {
+test('the revision records the running version of other services, not the one that failed', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(shop(1));
   expect((await world.up(shop(2, 'exit 1'))).state).toBe('failed');
@@ -99,7 +99,7 @@ test('its revision has the others as they run, and not the version that failed',
   expect(spec.services.map(({ lrp }) => lrp.image)).toEqual(['db:3', 'web:2', 'worker:1']);
 });
 
-test('it removes no service, repeats no failed job, and undoes no change by hand', async () => {
+test('does not remove services, rerun failed jobs or undo manual changes', async () => {
   const world = await ApplicationWorld.begin();
   const job = buildService('job', { run: 'exit 1', completes: 'must' });
   await world.up(buildShop([buildService('web'), buildService('old'), job]));
@@ -113,7 +113,7 @@ test('it removes no service, repeats no failed job, and undoes no change by hand
   expect(world.started.filter((one) => one.startsWith('job'))).toHaveLength(1);
 });
 
-test('it refuses the port of a service that stays, and warns of one that stays closed', async () => {
+test('rejects a port that an unselected service uses, and warns about a port that stays unexposed', async () => {
   const world = await ApplicationWorld.begin();
   const service = { publish: [{ hostPort: 8080, containerPort: 80 }] };
   await world.up(buildShop([buildService('web'), buildService('old', { expose, service })]));
@@ -128,7 +128,7 @@ test('it refuses the port of a service that stays, and warns of one that stays c
   ]);
 });
 
-test('a service whose profile is off keeps its routes and secrets, until somebody removes it', async () => {
+test('a service with an inactive profile keeps its routes and secrets until it is removed', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(shop(1));
   const spec = buildShop([buildService('web', { expose })], {

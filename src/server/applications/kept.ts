@@ -1,6 +1,6 @@
 /**
- * An apply may leave services alone: `skep up SERVICE` does, and so does a profile that is off. Its revision still holds
- * the whole application. It has these services as they run, so that a rollback returns to what really ran.
+ * A deployment may skip services, with `skep up SERVICE` or an inactive profile. Its revision still covers the whole
+ * application and records those services as they are running, so that a rollback restores what actually ran.
  */
 import { SkepError } from '../../base/core/errors.ts';
 import {
@@ -18,9 +18,9 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { isApplying, ownLrp } from '../records/applications.ts';
 import type { ComparedSecret } from './secrets.ts';
 
-/** What an apply does not touch. */
+/** What a deployment leaves unchanged. */
 export interface Kept {
-  /** By the name of the LRP. */
+  /** Keyed by LRP name. */
   readonly lrps: ReadonlyMap<string, DesiredLrp>;
   readonly routes: ReadonlySet<string>;
   readonly volumes: ReadonlySet<string>;
@@ -37,7 +37,7 @@ interface Narrowing {
 
 interface Parts extends Narrowing {
   readonly file: ApplicationSpec;
-  /** The services that become what the file says. */
+  /** The services that are updated to match the file. */
   readonly chosen: readonly ApplicationService[];
   readonly staying: readonly ApplicationService[];
 }
@@ -85,7 +85,7 @@ const selectedIn = (
   { only = [], noDeps }: Pick<Narrowing, 'only' | 'noDeps'>,
 ) => (noDeps ? services.filter(({ name }) => only.includes(name)) : withNeeded(services, only));
 
-/** Unchanged services still connect to their ports, even if the client could not read their configuration. */
+/** Keeps the ports that unchanged services connect to, even if the client could not read their configuration. */
 function withPortsInUse(service: ApplicationService, { current, staying }: Parts): ApplicationService {
   const { lrp } = service;
   const before = current?.services.find(({ name }) => name === service.name);
@@ -111,18 +111,18 @@ const guidsOf = (services: readonly ApplicationService[]): Set<string> =>
 /** An LRP as a client would send it. */
 export function askedFor(lrp: DesiredLrp, applied: Pick<DesiredLrpSpec, 'instances'>): DesiredLrpSpec {
   const asked = Object.entries(lrp).filter(([field]) => Object.hasOwn(desiredLrpSpecSchema.shape, field));
-  // Skep itself chooses the number of instances of these.
+  // Skep manages the instance count of global and autoscaled services.
   const instances =
     lrp.everyCell === true ? 1 : lrp.autoscale === undefined ? lrp.instances : applied.instances;
   return { ...(Object.fromEntries(asked) as DesiredLrpSpec), instances };
 }
 
-/** The revision lacks a service that a failed apply has not removed. */
+/** The service may be missing from the revision if a failed deployment did not remove it. */
 function serviceOf(name: string, running: DesiredLrp, current: Revision | undefined): ApplicationService {
   const applied = current?.services.find(({ lrp }) => lrp.guid === running.guid);
   const lrp = askedFor(running, applied?.lrp ?? running);
   const { canary, ...update } = applied?.update ?? {};
-  // Somebody may have scaled it down, and a rollback refuses a canary that leaves no other instance.
+  // The service may have been scaled down, and a rollback rejects a canary that covers every instance.
   const hasRoom = canary !== undefined && (canary < lrp.instances || lrp.everyCell || lrp.autoscale);
   return {
     name,
@@ -141,7 +141,9 @@ const withoutLostNeeds = (service: ApplicationService, all: readonly Application
   ),
 });
 
-/** A route becomes what the file says if it leads to a chosen service. It gets no new way to one that stays. */
+/**
+ * A route is updated from the file if it targets a selected service. Unselected services are never added as targets.
+ */
 function routesOf({ state, application, only, file, chosen, staying }: Parts) {
   const [changes, stays, inFile] = [guidsOf(chosen), guidsOf(staying), guidsOf(file.services)];
   const live = (name: string) => state.edge.routes.get(name)?.value;
@@ -157,7 +159,7 @@ function routesOf({ state, application, only, file, chosen, staying }: Parts) {
   const kept: typeof changed = [];
   for (const route of others.map((one) => routeSpecSchema.parse(one))) {
     const targets = route.targets.filter(({ guid }) => stays.has(guid) || (only && changes.has(guid)));
-    // Without `only`, a service that has left the route in the file leaves it in the cluster, too.
+    // Without `only`, a target that was removed from the route in the file is also removed in the cluster.
     const isWhole = only !== undefined || targets.length === route.targets.length;
     if (targets.length > 0) (isWhole ? kept : changed).push({ ...route, targets });
   }
@@ -174,7 +176,7 @@ function volumesOf({ current, only, file, chosen, staying }: Parts) {
   return { changed, kept };
 }
 
-/** What only the services that stay use has no value here, so it keeps the stored one. */
+/** Secrets that only unselected services use carry no value, so they keep the stored one. */
 function secretsOf({ application, current, file, chosen, staying }: Parts): ApplicationSecret[] {
   const own = new Set(
     [...(application?.secrets ?? []), ...(current?.secrets.filter((one) => !one.external) ?? [])].map(
@@ -192,7 +194,7 @@ function secretsOf({ application, current, file, chosen, staying }: Parts): Appl
   return [...new Map([...stored, ...given].map((one) => [secretText(one), one])).values()];
 }
 
-/** Where the part that stays does not fit the part that changes. */
+/** Warns about mismatches between the unchanged and the updated parts of the application. */
 export function keptWarnings(
   file: ApplicationSpec,
   { lrps, routes }: Kept,

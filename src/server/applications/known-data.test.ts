@@ -1,4 +1,4 @@
-/** The plan of an application whose volume would start empty while its data is known. */
+/** Tests plans in which a volume would start empty although its data exists elsewhere. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -26,7 +26,7 @@ function fileOf(app: string, name: string, adopt: string | undefined, instances 
 const store = (world: ApplicationWorld, volume: Volume) =>
   world.server.put(volumeKey(volume), encode('volume', volume));
 
-/** The application runs, and its volumes hold data. */
+/** Deploys the blog and marks its volumes as holding data. */
 async function withBlog(spec: ApplicationInput): Promise<ApplicationWorld> {
   const world = await ApplicationWorld.begin();
   const params = { name: 'blog' };
@@ -49,7 +49,7 @@ const refusalOf = (answer: Promise<unknown>): Promise<string> =>
     ({ message, hint }: SkepError) => `${message}\n${hint}`,
   );
 
-test('a fixed name stops another project, and a rename brings the data over', async () => {
+test('a fixed volume name blocks another project, and a rename transfers the data', async () => {
   const world = await withBlog(fileOf('blog', 'pg', 'pg'));
   const shop = fileOf('shop', 'pg', 'pg');
   expect(await refusalOf(world.plan(shop))).toMatch(
@@ -94,7 +94,7 @@ test.each<[string, Parameters<typeof fileOf>, Parameters<typeof fileOf>, string]
   expect(said).toEqual(renames === '' ? '' : expect.stringContaining(`skep volume rename ${renames}`));
 });
 
-test('a forgotten application still stops a file that asks for the name, and no other', async () => {
+test("a forgotten application's volume only blocks a file that uses its name", async () => {
   const world = await withBlog(fileOf('blog', 'pg', 'pg'));
   await takeDown(world, true);
   expect(world.state.applications.size).toBe(0);
@@ -104,7 +104,7 @@ test('a forgotten application still stops a file that asks for the name, and no 
   expect(await refusalOf(world.plan(shared))).toBe('');
 });
 
-test('the volume of a rehearsal is no known data', async () => {
+test("a rehearsal's volume is not treated as existing data", async () => {
   const world = await ApplicationWorld.begin();
   const spec = fileOf('shop', 'uploads', 'uploads');
   const { name } = await world.call('startRehearsal', { params: { name: 'shop' }, body: { spec } });
@@ -112,7 +112,7 @@ test('the volume of a rehearsal is no known data', async () => {
   expect(await refusalOf(world.plan(spec))).toBe('');
 });
 
-test('a rename says whether the last file of the application names the volume', async () => {
+test("a rename reports whether the application's last file lists the volume", async () => {
   const world = await withBlog(fileOf('blog', 'pg', 'pg'));
   await takeDown(world);
   const rename = (from: string, to: string) =>
@@ -121,14 +121,14 @@ test('a rename says whether the last file of the application names the volume', 
   expect(await rename('blog/old', 'blog/pg')).toMatchObject({ isInFile: false });
 });
 
-test('an unknown name for --empty is refused, also when data is known', async () => {
+test('rejects an unknown name for --empty, even if data exists', async () => {
   const world = await withBlog(fileOf('blog', 'pg', 'pg'));
   expect(await refusalOf(world.plan({ spec: fileOf('shop', 'pg', 'pg'), empty: ['nope'] }))).toBe(
     '--empty: shop has no volume nope\navailable volumes: pg',
   );
 });
 
-test('a task without a file stops for the fixed name of an application', async () => {
+test("rejects a standalone task that uses an application's fixed volume name", async () => {
   const world = await withBlog(fileOf('blog', 'pg', 'pg'));
   const body = {
     guid: 'dump',
@@ -140,7 +140,7 @@ test('a task without a file stops for the fixed name of an application', async (
 });
 
 test.each(['flag', 'command'])(
-  'the other application has adopted it, and the %s starts empty',
+  'if another application has adopted the volume, the %s starts an empty one',
   async (how) => {
     const world = await withBlog(fileOf('blog', 'pg', 'pg'));
     const set = { id: 's', volumeId: 'v', domain: 'blog', name: 'pg' };
@@ -172,7 +172,7 @@ async function withFound(...names: string[]): Promise<ApplicationWorld> {
   return world;
 }
 
-test('data of an earlier cluster stops the plan, also that of a VOLUME of the image, until --empty', async () => {
+test('data from an earlier cluster, including an image VOLUME, blocks the plan without --empty', async () => {
   const world = await withFound('shop/data', 'shop/db-var.0');
   const spec = fileOf('shop', 'data', 'shop_data');
   world.imageVolumes.set('db:1', ['/var']);
@@ -187,14 +187,14 @@ test('data of an earlier cluster stops the plan, also that of a VOLUME of the im
   expect(volumeOf(world.state, volumeIdOf('shop/data'))).toMatchObject({ isNew: true, startsEmpty: true });
 });
 
-test('an earlier cluster had the fixed name in another application', async () => {
+test('finds data that an earlier cluster stored under the fixed name in another application', async () => {
   const world = await withFound('blog/pg');
   expect(await refusalOf(world.plan(fileOf('shop', 'pg', 'pg')))).toContain(
     'skep volume use blog/pg s0 && skep volume rename blog/pg shop/pg\n',
   );
 });
 
-test('a service on every cell stops for the data of a cell that is away', async () => {
+test('data on a cell that is down blocks a global service', async () => {
   const world = await ApplicationWorld.begin();
   await store(world, buildVolume('blog/pg.b', 'b'));
   await world.pass(1_000);
@@ -204,7 +204,7 @@ test('a service on every cell stops for the data of a cell that is away', async 
   expect(await refusalOf(world.plan(spec))).toContain('skep volume rename blog/pg.b shop/pg.b\n');
 });
 
-test('an adoption that was interrupted goes on', async () => {
+test('resumes an interrupted adoption', async () => {
   const world = await withFound('shop/data');
   const set = { id: 's0', volumeId: 'v0', domain: 'shop', name: 'data' };
   world.dockerVolumes.push({ name: 'shop_data', isPlain: true, users: [], isAwaited: false, set });
@@ -213,7 +213,7 @@ test('an adoption that was interrupted goes on', async () => {
   ]);
 });
 
-test('a Docker volume that the cell does not give stops the plan', async () => {
+test('rejects the plan if the cell forbids adopting the Docker volume', async () => {
   const world = await ApplicationWorld.begin();
   world.dockerVolumes.push({ name: 'vault', isPlain: true, isForbidden: true, users: [], isAwaited: false });
   expect(await refusalOf(world.plan(fileOf('shop', 'vault', 'vault')))).toMatch(
@@ -221,7 +221,7 @@ test('a Docker volume that the cell does not give stops the plan', async () => {
   );
 });
 
-test('a volume keeps its name while a service of an apply waits for its turn', async () => {
+test('a volume cannot be renamed while its service is waiting to be deployed', async () => {
   const world = await ApplicationWorld.begin();
   await store(world, buildVolume('shop/data', 'a'));
   const db = buildService('db', { mounts: [mountOf('data')] }, { first: 'healthy' });

@@ -1,4 +1,4 @@
-/** Stops a plan in which a volume would start empty while its data is known. */
+/** Rejects a plan in which a volume would start empty although its data exists elsewhere. */
 
 import type { Adoption, Choices } from '../../api/applications/adoption.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -21,7 +21,8 @@ import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { findAdoptions } from './adopt.ts';
 
 /**
- * Finds the Docker volumes to adopt. If that is refused and data is known, it throws about that data, which says more.
+ * Finds the Docker volumes to adopt. If that fails and existing data is known, throws the more helpful error about that
+ * data.
  */
 export async function adoptionsFor(
   context: ApiContext,
@@ -46,8 +47,8 @@ export async function adoptionsFor(
 }
 
 /**
- * Throws when a new volume has known data that is neither adopted nor given up with `--empty`. Returns the volumes
- * that `--empty` starts beside data of their own name.
+ * Throws if a new volume has existing data that is neither adopted nor skipped with `--empty`. Returns the volumes that
+ * `--empty` starts despite existing data under the same name.
  */
 export async function admitVolumesOf(
   context: ApiContext,
@@ -60,7 +61,7 @@ export async function admitVolumesOf(
   const lrps = services.map(({ lrp }) => lrp);
   const ids = newVolumesOf(state, domain, lrps).filter(({ name }) => !entryOf(volumes, name)?.driver);
 
-  // The Docker volume is that very data, or the operator prefers it.
+  // Either the Docker volume holds that same data, or the operator chose it explicitly.
   const isAdopted = ({ wanted, data }: KnownDataMatch): boolean =>
     adoptions.some(
       ({ name, volume: { set } }) =>
@@ -83,8 +84,8 @@ export async function admitVolumesOf(
 }
 
 /**
- * Finds the known data of unnamed volumes that are mounted below a matched one. They have no name in Docker to
- * compare, and often hold the database itself.
+ * Finds existing data for anonymous volumes nested in a matched volume. They have no Docker name to match on, and often
+ * hold the database itself.
  */
 function mountedInside(
   state: ClusterState,
@@ -110,7 +111,10 @@ function mountedInside(
   });
 }
 
-/** Stores that these volumes are to start empty, because the servers and the home ask again before the first start. */
+/**
+ * Records that these volumes should start empty, because the servers and the home cell check again before the first
+ * start.
+ */
 export async function noteEmptied(context: ApiContext, call: Call, ids: readonly VolumeId[]): Promise<void> {
   for (const id of ids) {
     const key = volumeKey(id);

@@ -1,4 +1,4 @@
-/** Compares where each service has its data before and after an apply. */
+/** Compares where each service stores its data before and after a deployment. */
 
 import type { Revision } from '../../model/application-record.ts';
 import { placeText } from '../../model/data-places.ts';
@@ -9,8 +9,8 @@ import { mountedDataLeft, placesOnCells } from '../mounts/data-places.ts';
 import { type ServiceChange, startsAnew } from './compare-services.ts';
 
 /**
- * Says which data a change leaves behind, in one sentence for each place.
- * @param current the last revision. After `skep down` nothing runs, but its data is still there
+ * Describes the data that a change leaves behind, in one sentence per location.
+ * @param current the last revision. After `skep down` nothing is running, but its data still exists
  */
 export function leftDataOf(
   state: ClusterState,
@@ -22,7 +22,7 @@ export function leftDataOf(
   if (ran === undefined || next === undefined) return [];
   if (!startsAnew(change)) return leftByScaling(state, next);
 
-  // In a paused update, instances still run the definition before.
+  // During a paused update, some instances still run the previous definition.
   const running = [...(state.actual.get(guid)?.values() ?? [])].flatMap(
     ({ ordinary }) => (before && ordinary && lrpOf(state, ordinary.value)) ?? [],
   );
@@ -30,8 +30,8 @@ export function leftDataOf(
 }
 
 /**
- * Says which `VOLUME`s lose their instance when it scales down. The cell deletes those after some days, while mounted
- * data waits for its instance to return.
+ * Describes the `VOLUME`s that lose their instance in a scale-down. The cell deletes them after a few days, whereas
+ * mounted data is kept until the instance returns.
  */
 function leftByScaling(state: ClusterState, next: DesiredLrp): string[] {
   if (next.everyCell === true) return [];

@@ -1,4 +1,4 @@
-/** Routes of applications that ask a login service. */
+/** Tests application routes that use forward auth. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -25,7 +25,7 @@ async function begin(): Promise<ApplicationWorld> {
   return world;
 }
 
-test('the plan names the login service, and a second plan has nothing to do', async () => {
+test('the plan shows the auth service, and a second plan has no changes', async () => {
   const world = await ApplicationWorld.begin();
   expect((await world.plan(shop('shop_auth'))).routes[0]?.differences).toContainEqual({
     field: 'settings',
@@ -36,7 +36,7 @@ test('the plan names the login service, and a second plan has nothing to do', as
   expect((await world.plan(shop('shop_auth'))).hasChanges).toBe(false);
 });
 
-test('a file names the login service of others only if it can reach it anyway', async () => {
+test('an application can only use an external auth service that it can already reach', async () => {
   const world = await begin();
   await expect(world.plan(shop('nobody'))).rejects.toThrow('nobody, which is not running');
   await expect(world.plan(shop('sso', { networks }, 22))).rejects.toThrow('does not expose port 22');
@@ -48,12 +48,12 @@ test('a file names the login service of others only if it can reach it anyway', 
   await expect(world.plan(shop('sso'))).rejects.toThrow('sso, which is not accessible from shop');
   await world.call('changeRoute', { body: { name, allowFrom: null } });
   expect((await world.up(shop('sso'))).state).toBe('up');
-  // The application must stay changeable while its login service has trouble.
+  // The application must remain deployable while its auth service has problems.
   await world.call('removeRoute', { query: { name } });
   expect((await world.plan(shop('sso'))).hasChanges).toBe(false);
 });
 
-test('a plan warns when it removes the login service of a route that stays', async () => {
+test('warns when removing an auth service that a route still uses', async () => {
   const world = await begin();
   await world.up(shop('shop_auth'));
   const forwardAuth = { guid: 'shop_auth', path: '/check' };
@@ -66,7 +66,7 @@ test('a plan warns when it removes the login service of a route that stays', asy
 test.each([
   ['a new path', '/admin', 80],
   ['a route whose port changes', '', 81],
-])('the guard of %s is there before the first new instance', async (_what, path, port) => {
+])('access rules for %s are in place before the first new instance starts', async (_what, path, port) => {
   const world = await ApplicationWorld.begin();
   const open = { host: 'shop.test', targets: [{ guid: 'shop_web', port: 80 }] };
   await world.up(buildShop([buildService('web', { ports: [80, 81] })], { routes: [open] }));
@@ -80,7 +80,7 @@ test.each([
   expect(stored()).toMatchObject(guarded);
 });
 
-test('the plan of an update warns of an edge host whose agent is away', async () => {
+test('an update plan warns about an edge host whose agent is down', async () => {
   const world = await ApplicationWorld.begin();
   await world.call('setEdge', { body: { hosts: ['a', 'b'] } });
   await world.up(shop('shop_auth'));

@@ -1,4 +1,4 @@
-/** What a plan says about one-shot services when the store, or their data, has gone back. */
+/** Plan warnings for one-shot services after the cluster state or their data has been restored. */
 
 import { someOf } from '../../base/core/text.ts';
 import { capabilities } from '../../model/capabilities.ts';
@@ -22,11 +22,11 @@ import type { Prepared } from './prepare.ts';
 
 interface MigrationNote {
   readonly warning: string;
-  /** The apply may repeat what has run, so a person must agree. */
+  /** The deployment may repeat an earlier run, so it needs confirmation. */
   readonly mayRepeat?: true;
 }
 
-/** 0: the store knows of no completed run. */
+/** Returns 0 if the store has no completed run. */
 const completedAt = (state: ClusterState, { guid }: DesiredLrp): Millis =>
   [...(state.actual.get(guid)?.values() ?? [])].reduce(
     (latest, { ordinary }) => Math.max(latest, ordinary?.value.completed?.at ?? 0),
@@ -44,7 +44,7 @@ export function migrationNote(
   return starts ? afterStoreRestore(prepared, name, next, now) : afterDataRestore(prepared, name, next);
 }
 
-/** Undefined stands for a volume that the apply creates. */
+/** An undefined entry is a volume that the deployment will create. */
 const writtenVolumes = (state: ClusterState, services: readonly ServiceChange[]): (Volume | undefined)[] =>
   services
     .flatMap(({ next }) => (next ? volumesOf(next, { index: 0, cellId: next.cells?.[0] ?? undefined }) : []))
@@ -95,7 +95,10 @@ function afterDataRestore(prepared: Prepared, name: string, lrp: DesiredLrp): Mi
   return { warning };
 }
 
-/** Those of the service and of all that it depends on. If these have none, it may work on any of the application. */
+/**
+ * The volumes of the service and its dependencies. If there are none, assumes it may use any of the application's
+ * volumes.
+ */
 function volumesBehind({ state, target, services }: Prepared, name: string): Volume[] {
   const names = new Set([name]);
   for (const one of target.services.toReversed())

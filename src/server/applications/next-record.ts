@@ -1,4 +1,4 @@
-/** The record of an application after somebody has applied a plan or taken it down. */
+/** Builds the application record for a new deployment or a `skep down`. */
 
 import { applicationLimits } from '../../model/application-names.ts';
 import type { Application, Apply, RevisionFacts, Step } from '../../model/application-record.ts';
@@ -24,7 +24,7 @@ const words = {
   keep: 'changed',
 } as const;
 
-/** Viewers read it, so it names no values. */
+/** Visible to viewers, so it must not include values. */
 function changesOf({ services, routes, schedules, secrets }: Prepared): string[] {
   const ofServices = services.flatMap(({ name, action, differences }) => {
     if (action !== 'update' && action !== 'keep') return `${name} ${words[action]}`;
@@ -93,7 +93,7 @@ export function afterApply(
     const text = secretText({ kind, name });
     if (isGiven || owned.has(text)) owned.set(text, { kind, name, revision: target.number });
   }
-  // A service that is left alone has no step, so its health does not decide about this apply.
+  // A skipped service has no step, so its health does not affect the deployment's outcome.
   const touched = services.filter(({ guid }) => !prepared.kept.lrps.has(guid));
   return {
     v: 1,
@@ -137,7 +137,7 @@ export function afterApply(
   };
 }
 
-/** An empty directory has no digest. Its first files are a change, too. */
+/** An empty directory has no digest, but adding its first files is also a change. */
 function filledAfter({ application, target, volumes }: Prepared): Application['filled'] {
   const digests = target.volumes.map(({ name, fill }) => [name, fill?.digest ?? ''] as const);
   const fresh = digests.filter(([name]) =>

@@ -1,4 +1,4 @@
-/** Services that are meant to end, and those that may. */
+/** Tests services that must exit, and services that may. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -63,7 +63,7 @@ test.each([
   ['serve', 'RUNNING', true],
   ['exit 0', 'COMPLETED', true],
   ['exit 2', 'CRASHED', true],
-])('restart: "no" repeats no script when an update of %s fails', async (run, state, stopFirst) => {
+])('restart: "no" does not rerun a script when an update of %s fails', async (run, state, stopFirst) => {
   const world = await ApplicationWorld.begin();
   const shop = (command: string) => {
     const service = buildService('job', { run: command, completes: 'may', noRestart: true });
@@ -88,7 +88,7 @@ test('a server with restart: "no" is not waited for, and is replaced when its ce
   expect(world.started).toHaveLength(2);
 });
 
-test('a restart policy repeats a failed job after its delay, and as often as it says', async () => {
+test('a restart policy retries a failed job after its delay, up to maxAttempts', async () => {
   const world = await ApplicationWorld.begin();
   const restart = { delayMs: 5_000, maxAttempts: 2 };
   await world.apply(buildShop([buildService('job', { run: 'exit 4', completes: 'must', restart })]));
@@ -113,7 +113,7 @@ test('a restart policy does not repeat a job whose cell is lost', async () => {
   expect(world.started).toHaveLength(1);
 });
 
-test('it is complete and no problem, and runs again only with another definition or a restart', async () => {
+test('a completed job is healthy, and reruns only after an update or a restart', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(job('exit 0'));
   await world.pass(60_000);
@@ -135,7 +135,7 @@ test('it is complete and no problem, and runs again only with another definition
   expect(world.instance('job')?.state).toBe('COMPLETED');
 });
 
-test('when its update fails, the old definition does not run again', async () => {
+test('a failed job update does not rerun the old definition', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(job('exit 0'));
   expect(stepsOf(await world.up(job('exit 4')))).toEqual(['job update failed']);
@@ -144,7 +144,7 @@ test('when its update fails, the old definition does not run again', async () =>
   expect(world.instance('job')).toMatchObject({ state: 'COMPLETED', completed: { definition: 1 } });
 });
 
-test('after a failure only the next apply repeats it', async () => {
+test('a failed job is not retried until the next deployment', async () => {
   const world = await ApplicationWorld.begin();
   expect(stepsOf(await world.up(job('exit 4')))).toEqual(['job create failed']);
   await world.pass(60_000);
@@ -153,7 +153,7 @@ test('after a failure only the next apply repeats it', async () => {
   expect(world.started).toHaveLength(2);
 });
 
-test('when its cell is lost, it waits until somebody agrees to the plan', async () => {
+test('a job whose cell is lost reruns only after a new plan is applied', async () => {
   const world = await ApplicationWorld.begin();
   await world.apply(job('work'));
   await world.until(() => world.instance('job')?.state === 'RUNNING');
@@ -169,7 +169,7 @@ test('when its cell is lost, it waits until somebody agrees to the plan', async 
   await world.until(() => world.started.length === 2);
 });
 
-test('a drain waits for it', async () => {
+test('a drain waits for a running job', async () => {
   const world = await ApplicationWorld.begin();
   await world.apply(job('work'));
   await world.until(() => world.instance('job')?.state === 'RUNNING');
@@ -178,7 +178,7 @@ test('a drain waits for it', async () => {
   expect([world.started, world.stopped]).toEqual([['job/0 1'], []]);
 });
 
-test('a server without a restart policy is replaced as usual, and not by a version that ends at once', async () => {
+test('a server without a restart policy is rescheduled as usual, but not replaced by a version that exits immediately', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(job('serve', 'may'));
   await world.setCell(world.instance('job')?.cellId ?? '', false);
@@ -194,31 +194,34 @@ test.each([
   ['its first run', [], ['job/0 1']],
   ['a repeat', ['exit 4'], ['job/0 1', 'job/0 1']],
   ['an update', ['exit 0'], ['job/0 1', 'job/0 2']],
-])('it does not run twice when the leader has begun %s and died before noting that', async (_, runs, all) => {
-  const world = await ApplicationWorld.begin();
-  for (const run of runs) await world.up(job(run));
-  const last = world.state.applications.get('shop');
-  let unnoted = last;
-  world.server.replica.subscribe((_touched, { applications }) => {
-    if (unnoted === last) unnoted = applications.get('shop');
-  });
-  await world.apply(job('exit 4'));
-  expect(unnoted?.value.apply.steps).toMatchObject([{ state: 'waiting' }]);
-  await world.ended();
-  await world.server.put(unnoted?.key ?? '', JSON.stringify(unnoted?.value));
-  await world.elect();
-  expect((await world.ended()).state).toBe('failed');
-  expect(world.started).toEqual(all);
-});
+])(
+  'a job does not run twice if the leader starts %s and crashes before recording it',
+  async (_, runs, all) => {
+    const world = await ApplicationWorld.begin();
+    for (const run of runs) await world.up(job(run));
+    const last = world.state.applications.get('shop');
+    let unnoted = last;
+    world.server.replica.subscribe((_touched, { applications }) => {
+      if (unnoted === last) unnoted = applications.get('shop');
+    });
+    await world.apply(job('exit 4'));
+    expect(unnoted?.value.apply.steps).toMatchObject([{ state: 'waiting' }]);
+    await world.ended();
+    await world.server.put(unnoted?.key ?? '', JSON.stringify(unnoted?.value));
+    await world.elect();
+    expect((await world.ended()).state).toBe('failed');
+    expect(world.started).toEqual(all);
+  },
+);
 
-test('a failed update does not claim that a version runs which never did', async () => {
+test('a failed update does not claim that the previous version is running if it never started', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(buildShop([buildService('web', { memoryMb: 9_000 })]));
   const { apply } = await world.up(buildShop([buildService('web', { run: 'exit 1' })]));
   expect(apply.steps[0]?.text).toContain('the previous version is not running either');
 });
 
-test('a failed service without a next try is not said to wait for one, and the way to run it is a restart', async () => {
+test('a service that has failed permanently is not shown as retrying, and the hint suggests a restart', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(buildShop([buildService('job', { run: 'exit 1', completes: 'may', noRestart: true })]));
   expect(JSON.stringify(instanceProblems(world.state))).toMatch(/^(?!.*retrying).*1 instance crashed/);
@@ -226,7 +229,7 @@ test('a failed service without a next try is not said to wait for one, and the w
   expect(instances[0]?.hint).toContain('To run it again: skep restart shop_job');
 });
 
-test('a completed service that is named does not run again, and the plan says how it does', async () => {
+test('selecting a completed service does not rerun it, and the plan explains how to', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(job('exit 0'));
   expect((await world.plan(job('exit 0'))).warnings).toEqual([]);

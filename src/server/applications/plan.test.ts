@@ -1,4 +1,4 @@
-/** What the plan of an application says, and what it refuses. */
+/** Tests what an application's plan shows and rejects. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -22,7 +22,7 @@ const published = { publish: [{ hostPort: 8080, containerPort: 80 }] };
 const linesOf = async (world: ApplicationWorld, spec: ApplicationInput) =>
   applicationPlanLines(await world.plan(spec), painter(false)).join('\n');
 
-test('it says what differs, where instances go, and what does not fit beside the other services', async () => {
+test('shows the differences, the placements and the instances that do not fit', async () => {
   const world = await ApplicationWorld.begin();
   const secrets = [{ name: 'shop_key' }];
   await world.up(
@@ -72,7 +72,7 @@ test('it says what differs, where instances go, and what does not fit beside the
   `);
 });
 
-test('it shows what somebody changed by hand, and a plan from before is refused', async () => {
+test('shows manual changes and rejects a stale plan', async () => {
   const world = await ApplicationWorld.begin();
   const spec = buildShop([web]);
   await world.up(spec);
@@ -87,7 +87,7 @@ test('it shows what somebody changed by hand, and a plan from before is refused'
   expect(world.lrp('web')?.instances).toBe(1);
 });
 
-test('in a large cluster an update is planned on a few cells, and on all when these have no room', async () => {
+test('in a large cluster, plans an update on a few cells and falls back to all if they lack capacity', async () => {
   const world = await ApplicationWorld.begin();
   for (let place = 0; place < 70; place++) await world.setCell(`c${place}`, true);
   const sized = (memoryMb: number) => buildShop([buildService('web', { memoryMb, instances: 3 })]);
@@ -97,7 +97,7 @@ test('in a large cluster an update is planned on a few cells, and on all when th
   expect((await world.plan(sized(3_000))).services[0]?.unplaced[0]?.refusal.cells).toBe(72);
 });
 
-test('a volume is filled before anything starts on it', async () => {
+test('a volume must be populated before a service starts on it', async () => {
   const world = await ApplicationWorld.begin();
   const service = buildService('web', { mounts: [{ kind: 'volume', volume: 'data', path: '/data' }] });
   const spec = buildShop([service], {
@@ -128,7 +128,7 @@ test('volumes get their driver and their standby copy', async () => {
   );
 });
 
-test('it refuses what does not fit together, and what others own', async () => {
+test('rejects inconsistent specs and resources that belong to others', async () => {
   const world = await ApplicationWorld.begin();
   await world.call('desireLrp', {
     body: { guid: 'shop_mine', image: 'x', expose: [{ port: 80 }], service: published },
@@ -196,7 +196,7 @@ test('it refuses what does not fit together, and what others own', async () => {
   );
 });
 
-test('an application without services says what it stores', async () => {
+test('shows what is stored for an application without services', async () => {
   const world = await ApplicationWorld.begin();
   const middlewares = { auth: { 'basicauth.users': 'ann:x' } };
   expect(await linesOf(world, buildShop([], { middlewares }))).toBe(
@@ -205,7 +205,7 @@ test('an application without services says what it stores', async () => {
   expect(await linesOf(world, buildShop([]))).toContain('name and history are stored');
 });
 
-test('it warns that an older cell does not keep the owners in a directory', async () => {
+test('warns that an older cell does not preserve file ownership in a directory', async () => {
   const world = await ApplicationWorld.begin();
   const spec = buildShop([buildService('web', { secrets: [{ name: 'shop_conf', folder: true }] })], {
     secrets: [buildSecret('shop_conf', 'packed')],

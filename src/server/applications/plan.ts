@@ -1,4 +1,4 @@
-/** The answer of a plan: the comparison, with where the instances would go and what to know about their images. */
+/** Builds the plan response: the comparison, the expected placements and notes about the images. */
 
 import type { ApplicationPlan, ServicePlan } from '../../api/applications/application-shapes.ts';
 import { lostLoginTexts } from '../../api/routes/route-text.ts';

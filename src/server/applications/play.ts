@@ -1,11 +1,11 @@
-/** Where the instances of an application would start and stop. */
+/** Simulates where an application's instances would start and stop. */
 
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { planOf } from '../context.ts';
 import { commonHomeOf, type Deployment } from './common-home.ts';
 
-/** Undefined: no instance starts or stops. */
+/** Returns undefined if no instance starts or stops. */
 export async function play(
   context: ApiContext,
   deployment: Deployment,

@@ -1,4 +1,7 @@
-/** Compares a request with what runs, with the rights of the caller. A file gives nobody more rights than the commands do. */
+/**
+ * Compares a request with the running application, under the caller's permissions. A Compose file allows nothing that
+ * the commands would not.
+ */
 import { closedTo } from '../../api/access.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
@@ -56,12 +59,12 @@ export async function prepareFor(
         hint: 'remove --no-snapshot, or ask an operator',
       },
     );
-  // A grant that was taken back a moment ago must not count.
+  // Read the latest state, so a just-revoked grant no longer applies.
   const state = await latestState(context, signal);
   const grants = state.grants.get(name)?.value;
   const admit = (spec: ApplicationSpec, digests: Readonly<Record<string, string>>) =>
     requireGrants(context, spec, digests, signal);
-  // Before anything is compared: a comparison would tell whether a guess about others is right.
+  // Check grants first, because the comparison could confirm guesses about other applications.
   if (request.spec !== undefined)
     await admit(request.spec, request.restored?.digests ?? request.digests ?? {});
   else if (request.to !== undefined) {
@@ -72,7 +75,7 @@ export async function prepareFor(
   const prepared = await prepare(context, name, request, signal).catch(async (error: unknown) => {
     throw await ownReason(context, name, request, error, signal);
   });
-  // The result also has the services that stay as they run, and the exact images.
+  // Check again, since the result adds unchanged services and resolved images.
   await admit(specOf(prepared.target), prepared.target.digests);
   refuseUngranted(
     name,
@@ -88,7 +91,7 @@ const taken = (what: string, field?: string): SkepError =>
     hint: "change the conflicting value, or ask an operator to run 'skep up --plan' to identify the conflict",
   });
 
-/** A refusal may name others. So the caller gets the one that a cluster without them gives, or else only the fact. */
+/** The error may name other applications. Returns the error from the narrowed state instead, or a generic conflict. */
 async function ownReason(
   context: ApiContext,
   name: string,
@@ -107,7 +110,7 @@ async function ownReason(
   );
 }
 
-/** The grants that the application needs. Throws for what no grant can give. */
+/** Returns the grants the application needs. Throws for anything that cannot be granted. */
 function needsIn(state: ClusterState, spec: ApplicationSpec): Need[] {
   const { name: application } = spec;
   const grants = state.grants.get(application)?.value;
@@ -137,7 +140,7 @@ function needsIn(state: ClusterState, spec: ApplicationSpec): Need[] {
     value.domain === application && value.isNew !== true ? value.name : [],
   );
   const needs = needsOfSpec(spec, new Set(volumes)).flatMap(resolve);
-  // A grant lets it read a secret. To store a value would make it the owner.
+  // A grant allows only reading. Storing a value would make the application the secret's owner.
   const foreign = spec.secrets.find((one) => one.base64 !== undefined && !isOwnSecret(one));
   if (foreign !== undefined && isGranted(grants, { kind: 'secrets', name: foreign.name }))
     throw refusal(`store ${foreign.kind} ${foreign.name}: declare it as external`);
@@ -145,7 +148,9 @@ function needsIn(state: ClusterState, spec: ApplicationSpec): Need[] {
   return needs;
 }
 
-/** A longer path would take requests from the route of somebody else. That needs a grant of this very name. */
+/**
+ * A longer path would divert requests from another application's route, so it needs a grant for that exact hostname.
+ */
 function refuseTakenRoutes(state: ClusterState, { name, routes }: ApplicationSpec): void {
   const grants = state.grants.get(name)?.value;
   const others = [...state.edge.routes.values()].filter(({ value }) => !leadsOnlyTo(state, name, value));

@@ -329,7 +329,7 @@ function ownDifferences(
   ];
 }
 
-/** Otherwise, the change is listed under each volume. */
+/** Reports a failover change for an application without volumes. Otherwise it is listed under each volume. */
 function statelessFailover(current: Revision, target: Revision): Difference[] {
   const [before, after] = [current, target].map(({ failover }) => (failover ? 'on' : 'off'));
   const hasVolumes = target.services.some(({ lrp }) => volumeMounts(lrp).length > 0);

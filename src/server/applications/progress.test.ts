@@ -1,4 +1,4 @@
-/** What operators read while an apply goes on. */
+/** Tests the progress that operators see during a deployment. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -10,7 +10,7 @@ import { stepWord } from '../../api/applications/application-text.ts';
 
 const params = { name: 'shop' };
 
-test('the word of a step and its text never contradict each other', async () => {
+test("a step's status and message never contradict each other", async () => {
   const world = await ApplicationWorld.begin();
   const migrate = buildService('migrate', { run: 'exit 0', completes: 'must' }, { db: 'healthy' });
   await world.apply(buildShop([buildService('db'), migrate]));
@@ -25,7 +25,7 @@ test('the word of a step and its text never contradict each other', async () => 
   expect([...lines].filter((line) => /starting: (1 of 1 ready|completed)/.test(line))).toEqual([]);
 });
 
-test('a service waits for a new secret while the apply goes on, and is behind only when that has failed', async () => {
+test('a service is queued for a new secret during the deployment, and behind only if it fails', async () => {
   const world = await ApplicationWorld.begin();
   const shop = (value: string, run: string) =>
     buildShop(

@@ -1,4 +1,4 @@
-/** What speaks against an application: its own form, and the names, ports and routes that others own. */
+/** Rejects an application whose spec is invalid, or whose names, ports or routes belong to others. */
 
 import { targetsText } from '../../api/routes/route-text.ts';
 import { areNested } from '../../api/volumes/name-clashes.ts';
@@ -58,7 +58,7 @@ export function refuseForm(state: ClusterState, name: string, spec: ApplicationS
 const taken = (message: string, hint: string): SkepError =>
   new SkepError('ResourceExists', message, { hint });
 
-/** @param guids the LRPs that the application has or is to have */
+/** @param guids the application's current and planned LRPs */
 export function refuseOwned(state: ClusterState, spec: ApplicationSpec, guids: ReadonlySet<string>): void {
   const own = state.applications.get(spec.name)?.value;
   const wantedLrps = new Set<string>(spec.services.map(({ lrp }) => lrp.guid));
@@ -106,7 +106,7 @@ export function refuseUnknownNetworks(state: ClusterState, { externalNetworks }:
   });
 }
 
-/** An application changes only values that it has stored itself. */
+/** An application may only change secrets that it created. */
 export function refuseOwnedSecrets(
   state: ClusterState,
   name: string,
@@ -132,8 +132,8 @@ export function refuseOwnedSecrets(
 }
 
 /**
- * The LRPs of others whose names, ports or storage may clash with those of the application. One pass finds them, so that each
- * service is compared with a few.
+ * Other owners' LRPs whose names, ports or storage could conflict with the application's. Filtering once keeps the
+ * check for each service cheap.
  */
 export function rivalsOf(
   state: ClusterState,

@@ -123,7 +123,7 @@ async function readRequestedSpec(
   return { spec: { ...back, volumes: back.volumes.map(({ fill: _fill, ...volume }) => volume) }, earlier };
 }
 
-/** A revision as a client would send it. Its secrets and files keep what is stored. */
+/** A revision as a client would send it. Its secrets and files keep their stored values. */
 export function specOf({
   v: _v,
   number: _number,

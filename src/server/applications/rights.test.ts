@@ -1,4 +1,4 @@
-/** Docker's defaults in the plan of an application, and lists whose order means nothing. */
+/** Tests how a plan handles Docker's defaults and unordered lists. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -36,7 +36,7 @@ const lists = (order: (...items: string[]) => string): string => `
 const forwards = lists((...items) => items.join(', '));
 const backwards = lists((...items) => items.reverse().join(', '));
 
-test('another order changes nothing, and is not named beside a real change', async () => {
+test('reordering is not a change, and is not listed alongside a real one', async () => {
   const world = await ApplicationWorld.begin();
   expect((await world.up(fileOf(forwards))).state).toBe('up');
   expect(await world.plan(fileOf(backwards))).toMatchObject({ hasChanges: false });
@@ -47,13 +47,13 @@ test.each([
   ['dns: [10.0.0.1, 10.0.0.2]', 'dns: [10.0.0.2, 10.0.0.1]'],
   ['command: [a, b]', 'command: [b, a]'],
   ['extra_hosts: [a=10.0.0.1, a=10.0.0.2]', 'extra_hosts: [a=10.0.0.2, a=10.0.0.1]'],
-])('the order of %s counts', async (before, after) => {
+])('the order of %s matters', async (before, after) => {
   const world = await ApplicationWorld.begin();
   await world.up(fileOf(before));
   expect(await changesOf(world, after)).toHaveLength(1);
 });
 
-test('a service of the release before changes at its next plan, which says why', async () => {
+test('the plan explains the new defaults for a service deployed by the previous release', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(withoutDockerDefaults(fileOf('environment: [A=1, B=2], mem_limit: 100m, restart: "no"')));
   const next = 'environment: [B=2, A=1], mem_limit: 100m, restart: "no"';
@@ -81,7 +81,7 @@ test.each<[Partial<CellPresence>, string, RegExp | undefined]>([
   expect(warnings).toEqual(warning === undefined ? [] : [expect.stringMatching(warning)]);
 });
 
-test("cap_add of Docker's defaults needs no setting, and NET_RAW waits for a cell that binds addresses", async () => {
+test("cap_add of Docker's defaults needs no setting, but NET_RAW needs a cell with spoofing protection", async () => {
   const world = await ApplicationWorld.begin();
   await setCells(world, { bindsAddresses: undefined }, ['a', 'b']);
   await world.apply(fileOf('cap_add: [MKNOD, NET_RAW]'));
@@ -93,7 +93,7 @@ test("cap_add of Docker's defaults needs no setting, and NET_RAW waits for a cel
   expect(strict.services[0]?.unplaced).toHaveLength(1);
 });
 
-test('beside an older cell a file still runs, as it did before, and the plan says so', async () => {
+test('with an older cell, a file deploys with the old defaults and a warning', async () => {
   const world = await ApplicationWorld.begin();
   const knows = knowingCell('b').knows?.filter((word) => word !== 'docker-defaults');
   await setCells(world, { knows });
@@ -108,12 +108,12 @@ test('beside an older cell a file still runs, as it did before, and the plan say
   await setCells(world, {});
   await world.up(file);
   expect(world.lrp('web')).toMatchObject({ dockerDefaults: {}, noRestart: true });
-  // An older cell that joins later takes nothing away from what runs.
+  // An older cell that joins later does not affect running services.
   await setCells(world, { knows });
   expect((await world.plan(file)).hasChanges).toBe(false);
 });
 
-test('new defaults alone do not run a completed service again, and the plan warns when more does', async () => {
+test('new defaults alone do not rerun a completed service, and the plan warns if another change would', async () => {
   const world = await ApplicationWorld.begin();
   const seed = (more = {}) =>
     buildShop([buildService('seed', { run: 'exit 0', completes: 'must', ...more })]);

@@ -1,4 +1,4 @@
-/** Where the services of an application do not get the defaults of Docker that their file means. */
+/** Handles the cases where services cannot get the Docker defaults that their Compose file implies. */
 
 import { listed } from '../../api/applications/application-text.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
@@ -12,7 +12,7 @@ import { olderHost, refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ServiceChange } from './compare-services.ts';
 
-/** The application as all hosts can run it, and the warning if that is less. */
+/** Reduces the spec to what every host supports, with a warning if anything was dropped. */
 export function asHostsKnowIt(
   state: ClusterState,
   asked: ApplicationSpec,
@@ -26,7 +26,7 @@ export function asHostsKnowIt(
   return { spec, warnings: spec === asked ? [] : [heldBackText(older)] };
 }
 
-/** An instance may move to any cell later, so all cells count. One without root runs no instances. */
+/** Considers all cells, because an instance may move later. Skips rootless cells, which run no instances. */
 export function rightsWarnings(state: ClusterState, services: readonly ServiceChange[]): string[] {
   const starting = services.flatMap(({ name, action, next, update }) =>
     next?.dockerDefaults && !next.privileged && (action === 'create' || update) ? [{ name, lrp: next }] : [],
@@ -43,7 +43,7 @@ export function rightsWarnings(state: ClusterState, services: readonly ServiceCh
   const isStrict = ({ allowed }: CellPresence): boolean => allowed?.allowDockerRights !== true;
   const strict = cellsThat(isStrict);
   const unbound = cellsThat((cell) => !isStrict(cell) && cell.bindsAddresses !== true);
-  // One that adds the capability by name goes only to cells that give it.
+  // A service that adds the capability explicitly is only placed on cells that grant it.
   const expecting = starting.filter(
     ({ lrp: { capAdd = [], capDrop = [] } }) =>
       ![...capAdd, ...capDrop].some((name) => name === rawPackets || name === 'ALL'),

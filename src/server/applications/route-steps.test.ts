@@ -1,4 +1,4 @@
-/** Each write of routes reloads HAProxy, so an apply makes few. */
+/** Every route write reloads HAProxy, so a deployment batches them. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -17,7 +17,7 @@ const numbers = (count: number): number[] => Array.from({ length: count }, (_, a
 const writes = ({ state }: ApplicationWorld): number =>
   new Set([...state.edge.routes.values()].map(({ revision }) => revision)).size;
 
-test('routes are stored in one write and removed in one, each with its event', async () => {
+test('routes are added in one write and removed in one write, with an event for each', async () => {
   const world = await ApplicationWorld.begin();
   const shop = (count: number) =>
     buildShop([buildService('web', { expose })], {
@@ -33,7 +33,7 @@ test('routes are stored in one write and removed in one, each with its event', a
   expect(events.length).toBe(58);
 });
 
-test('a route that somebody has taken meanwhile fails alone', async () => {
+test('a route that was taken concurrently fails without affecting the others', async () => {
   const world = await ApplicationWorld.begin();
   await world.call('desireLrp', { body: { guid: 'other', image: 'other:1', expose } });
   await world.apply(
@@ -50,7 +50,7 @@ test('a route that somebody has taken meanwhile fails alone', async () => {
   expect(world.state.edge.routes.get('b.test')?.value.targets).toMatchObject([{ guid: 'other' }]);
 });
 
-test('the routes of services that become healthy one after the other are gathered, but not a guard', async () => {
+test('batches the routes of services that become healthy in sequence, except routes with access rules', async () => {
   const world = await ApplicationWorld.begin();
   const services = numbers(4).map((at) =>
     buildService(`s${at}`, { expose }, at === 0 ? {} : { [`s${at - 1}`]: 'healthy' }),

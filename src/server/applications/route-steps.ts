@@ -1,4 +1,4 @@
-/** Carries out the steps of routes. Those that are due together are stored together, so HAProxy reloads once. */
+/** Runs the route steps. Steps that are due together are written together, so HAProxy reloads once. */
 
 import { targetsText } from '../../api/routes/route-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -12,7 +12,7 @@ import { type RouteRequest, saveRoutes } from '../routes/save.ts';
 import { checkedRoute } from './compare-routes.ts';
 import { withImagePorts } from './image-ports.ts';
 
-/** Returns why some have failed. The others are done. It may be called again, because it first looks at what is there. */
+/** Returns the errors of the failed steps. Safe to repeat, because it checks the current state first. */
 export async function changeRoutes(
   context: ApiContext,
   { state, application, revision }: Applying,
@@ -70,8 +70,8 @@ const guardsOf = ({ users, allowFrom, forwardAuth, trustedProxies }: RouteSpec) 
 });
 
 /**
- * A route waits until its new targets are healthy. Meanwhile another route, or its own old record, would lead to the new
- * instances without its guard. So the guard comes first, with the targets that get these requests now.
+ * A route waits for its new targets to be healthy. Until then, another route or its own old record would expose the new
+ * instances without its access rules. So apply the rules first, with the targets that currently serve these requests.
  */
 export async function guardEarly(
   context: ApiContext,
@@ -98,7 +98,7 @@ export async function guardEarly(
     return [{ place: route, specOf: () => early }];
   });
   if (requests.length === 0) return;
-  // The step itself meets the same refusal, and tells it.
+  // Ignore permanent errors, because the step itself will hit them and report them.
   for (const outcome of (await saveRoutes(context, call, requests)).result)
     if (outcome instanceof SkepError && outcome.retryable) throw outcome;
 }

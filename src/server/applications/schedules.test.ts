@@ -21,7 +21,7 @@ async function begin() {
   return { world };
 }
 
-describe('in an application', () => {
+describe('application schedules', () => {
   const own = { params: { name: 'shop_web_night' } };
   const shop = (schedule?: object, lrp = {}) =>
     buildShop([
@@ -31,7 +31,7 @@ describe('in an application', () => {
       },
     ]);
 
-  test('up adds and changes it, a rollback returns to it, and down removes it', async () => {
+  test('up adds and changes a schedule, a rollback restores it, and down removes it', async () => {
     const { world } = await begin();
     const cron = () => world.state.schedules.get(own.params.name)?.value.cron;
     await world.up(shop({}));
@@ -51,7 +51,7 @@ describe('in an application', () => {
     expect(cron()).toBeUndefined();
   });
 
-  test('a second copy of a service that writes a volume is refused in the plan, and not in the night', async () => {
+  test('a schedule that would start a second writer of a volume is rejected at plan time', async () => {
     const { world } = await begin();
     const mounts = [{ kind: 'volume', volume: 'data', path: '/data' }];
     const plan = (schedule: object, lrp: object = {}) =>
@@ -63,7 +63,7 @@ describe('in an application', () => {
     expect((await plan({ command: undefined }, { completes: 'must' })).hasChanges).toBe(true);
   });
 
-  test('it keeps its command when the update of its service fails', async () => {
+  test("a schedule keeps its command when its service's update fails", async () => {
     const { world } = await begin();
     await world.up(shop({}));
     await world.up(shop({ command: ['new'] }, { run: 'exit 1' }));
@@ -72,7 +72,7 @@ describe('in an application', () => {
     });
   });
 
-  test('the export has a change by hand, and the next plan takes it back', async () => {
+  test('the export includes a manual change, and the next plan reverts it', async () => {
     const { world } = await begin();
     await world.up(shop({}));
     const { notes } = await world.call('setSchedule', {
@@ -87,7 +87,7 @@ describe('in an application', () => {
     expect((await world.plan(shop({}))).differences).toMatchObject([{ after: 'daily (UTC)' }]);
   });
 
-  test('a file takes no schedule that somebody added, and gives no right to enter containers', async () => {
+  test('a file cannot take over a manual schedule or bypass the container access permission', async () => {
     const { world } = await begin();
     const request = { spec: shop({ in: true }) };
     const input = {

@@ -1,4 +1,4 @@
-/** The schedules that the services of an application have in its file: what an apply changes, and when. */
+/** Plans and applies changes to the schedules in an application's Compose file. */
 
 import { jobText, rulesText } from '../../api/schedules/schedule-text.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
@@ -34,7 +34,7 @@ export interface ScheduleChange {
   /** The LRP of its service. */
   readonly guid: string | undefined;
   readonly before?: Schedule | undefined;
-  /** Absent: it is removed. */
+  /** Absent if the schedule is being removed. */
   readonly after?: ScheduleSpec;
 }
 
@@ -69,7 +69,7 @@ function refuseForeign(application: string, before: Schedule | undefined): void 
   });
 }
 
-/** Each run would be refused for this. A service that must end may be meant as the job. */
+/** Reject now, because every run would be rejected. A one-shot service is exempt, since it may be the job itself. */
 function refuseSecondWriter({ lrp, schedules = [] }: Service): void {
   const bare = schedules.find(({ command }) => command === undefined);
   const written = writtenByBoth(lrp, withoutSidecars(lrp));
@@ -93,7 +93,7 @@ function refuseWrongContainer({ lrp, schedules = [] }: Service): void {
   }
 }
 
-/** Throws what speaks against them. Services that the apply leaves alone keep their schedules as they are. */
+/** Throws if a schedule is invalid. Services that the deployment skips keep their schedules. */
 export function compareSchedules(
   state: ClusterState,
   target: Services,
@@ -127,7 +127,7 @@ export function scheduleDifference({ name, before, after }: ScheduleChange): Dif
   return { field, before: text(before), after: text(after) };
 }
 
-/** With what somebody has changed or removed by hand, as far as a file can say it. */
+/** Includes manual changes and removals, as far as a Compose file can express them. */
 export function withLiveSchedules(
   state: ClusterState,
   { schedules: applied = [], ...service }: Service,
@@ -139,7 +139,7 @@ export function withLiveSchedules(
     const { job } = schedule;
     const prefix = `${scheduleOwner(service.lrp, job.kind === 'in' ? job.sidecar : undefined)}_`;
     const name = schedule.name.slice(prefix.length);
-    // Somebody has moved it to another container, which gives it another name in a file.
+    // The schedule was moved to another container, so it would have a different name in a file.
     if (!schedule.name.startsWith(prefix))
       return applied.filter(
         (one) => schedulesOf({ ...service, schedules: [one] })[0]?.name === schedule.name,
@@ -151,13 +151,13 @@ export function withLiveSchedules(
 
 type Service = ApplicationSpec['services'][number];
 
-/** A new command may need the new image. So a schedule changes when its service has, and stays if that fails. */
+/** A new command may need the new image, so a schedule changes only after its service has updated successfully. */
 function isItsTurn({ action, state }: Step): boolean {
   if (action === 'keep') return state !== 'waiting' && state !== 'skipped';
   return state === 'done' || (action === 'remove' && state === 'going');
 }
 
-/** Stores and removes the schedules whose turn it is. Returns the steps, with those failed whose schedule was refused. */
+/** Stores and removes the schedules that are due. Returns the steps, failing those whose schedule was rejected. */
 export async function applySchedules(
   context: ApiContext,
   { name: application, services, apply }: Application,
@@ -172,7 +172,7 @@ export async function applySchedules(
     const service = services.find((one) => one.guid === guid)?.name;
     const place = steps.findIndex((one) => one.kind === 'service' && one.name === service);
     const step = steps[place];
-    // A service without a step is left alone, or has left the application already.
+    // A service without a step is either skipped or no longer part of the application.
     if (!isDown && (step === undefined ? service !== undefined : !isItsTurn(step))) continue;
     try {
       const check = (before: Schedule | undefined): void => refuseForeign(application, before);

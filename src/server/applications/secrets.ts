@@ -1,6 +1,6 @@
 /**
- * Compares the secrets and files of an application with the stored ones, and stores new values. Values stay in this
- * file: all others get numbers of versions.
+ * Compares an application's secrets and files with the stored ones, and stores new values. Only this file handles
+ * values; other code uses version numbers.
  */
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSecret, ApplicationSpec } from '../../model/application.ts';
@@ -21,9 +21,9 @@ export interface ComparedSecret extends SecretId {
   readonly external: boolean;
   /** The client sent its value, so the application owns it. */
   readonly isGiven: boolean;
-  /** The version with the wanted value, after the apply. */
+  /** The version that has the desired value after the deployment. */
   readonly version: number;
-  /** Versions that run now and have the wanted value. */
+  /** The versions in use that already have the desired value. */
   readonly equal: ReadonlySet<number>;
   /** Present when it gets a new version. */
   readonly change?: { readonly isFirst: boolean; readonly value: Buffer; readonly from?: number | undefined };
@@ -31,7 +31,7 @@ export interface ComparedSecret extends SecretId {
 
 const readsAtOnce = 16;
 
-/** @param earlier the revision whose values are wanted again */
+/** @param earlier the revision whose values a rollback restores */
 export async function compareSecrets(
   context: ApiContext,
   { name, secrets }: ApplicationSpec,
@@ -55,7 +55,7 @@ export async function compareSecrets(
   return compared;
 }
 
-/** The versions that a rollback returns to. What somebody else has stored stays as it is. */
+/** The versions that a rollback restores. Secrets that the application does not own are left unchanged. */
 function versionsOf(state: ClusterState, name: string, { number, secrets }: Revision): Map<string, number> {
   const application = existingApplication(state, name);
   const owned = new Set(application.secrets.map(secretKey));
@@ -63,7 +63,7 @@ function versionsOf(state: ClusterState, name: string, { number, secrets }: Revi
   const own = secrets.filter((one) => !one.external && owned.has(secretKey(one)));
   for (const secret of own) {
     const stored = secretOf(state, secret)?.versions.find((one) => one.number === secret.version);
-    // A secret that was removed and stored again counts its versions from 1.
+    // Version numbers restart at 1 when a secret is removed and recreated.
     if (stored !== undefined && stored.at <= appliedAt) continue;
     throw new SkepError(
       'ResourceNotFound',
@@ -112,13 +112,14 @@ async function compareOne(
     };
   }
   const versions = running.flatMap((lrp) => usesOfOne(lrp, id).flatMap(({ version }) => version ?? []));
-  // A file without the value means what runs. The newest version may be one whose update has failed.
+  // If the file has no value, keep the running version. The newest one may be from a failed update.
   const kept = external || versions.length === 0 ? newest : Math.max(...versions);
   const value = given ?? (await readValue(context, id, from ?? kept, signal));
   const equal = new Set<number>();
   for (const version of new Set([newest, ...versions])) {
     const stored = await readValue(context, id, version, signal).catch((error: unknown) => {
-      // A value whose key is lost counts as another one. A store that does not answer must not replace instances.
+      // Treat a value whose key is lost as different. But an unresponsive store must not cause instances to be
+      // replaced.
       if (error instanceof SkepError && !error.retryable) return undefined;
       throw error;
     });
@@ -129,7 +130,7 @@ async function compareOne(
   return { ...known, version: newest + 1, equal, change: { isFirst: false, value, from } };
 }
 
-/** Gives each use its version. A service keeps the version that it runs if that has the right value. */
+/** Pins each use to a version. A service keeps its running version if that has the right value. */
 export function withVersions(
   lrp: DesiredLrpSpec,
   running: DesiredLrp | undefined,
@@ -143,7 +144,7 @@ export function withVersions(
   });
 }
 
-/** The records of secrets as they would be after the apply. */
+/** The secret records as they would be after the deployment. */
 export function secretsAfter(
   state: ClusterState,
   compared: Iterable<ComparedSecret>,
@@ -158,7 +159,7 @@ export function secretsAfter(
   );
 }
 
-/** The secrets' own updater leaves these LRPs alone, because the apply updates them in its order. */
+/** Tells the secret updater to skip these LRPs, because the deployment updates them in dependency order. */
 export async function storeSecrets(
   context: ApiContext,
   call: Call,

@@ -1,4 +1,4 @@
-/** What must happen to the LRP of one service. The plan and the apply both ask here, so they agree. */
+/** Determines how a service's LRP must change. Shared by the plan and the deployment, so that they agree. */
 
 import { updateRequestSchema } from '../../api/updates/update-shapes.ts';
 import type { ApplicationService } from '../../model/application.ts';
@@ -17,7 +17,7 @@ import { type PinnedRequest, requestedUpdate } from '../updates/update-request.t
 interface Target {
   readonly service: ApplicationService;
   readonly imageDigest: string | undefined;
-  /** The application's routes. It moves them itself, so the LRP may lose their ports. */
+  /** The application's routes. The deployment updates them itself, so the LRP may drop their ports. */
   readonly ownRoutes: readonly string[];
   readonly noSnapshot: boolean | undefined;
 }
@@ -27,11 +27,11 @@ export function timeoutOf({ update, lrp }: ApplicationService): number {
   return update.timeoutMs ?? defaults.updateTimeoutMs + checksPatienceMs(lrp);
 }
 
-/** Somebody has scaled it to 0. Autoscaling leaves it so. */
+/** Whether the service was manually scaled to 0. Autoscaling leaves it stopped. */
 export const isStopped = ({ instances, autoscaled }: Pick<DesiredLrp, 'instances' | 'autoscaled'>): boolean =>
   instances === 0 && autoscaled === undefined;
 
-/** The update that makes the LRP what the service says. It also undoes what somebody changed by hand. */
+/** The update that makes the LRP match the service. It also reverts manual changes. */
 export function updateFor(
   state: ClusterState,
   desired: DesiredLrp,
@@ -52,7 +52,7 @@ export function updateFor(
     ownRoutes,
     noSnapshot,
     takeOver: true,
-    // Skep may have chosen so few instances that none would be left beside the canary.
+    // Skep may have scaled the service down so far that the canary would cover every instance.
     canary: isChosen && (service.update.canary ?? 0) >= desired.instances ? undefined : service.update.canary,
     everyCell: lrp.everyCell === true,
     instances: isChosen ? undefined : instances,
@@ -60,7 +60,7 @@ export function updateFor(
     watchImage: lrp.watchImage ?? null,
     service: lrp.service ?? null,
   };
-  // Somebody takes back a change that hangs. The instances that it has not reached yet can stay.
+  // If this reverts a stuck update, the instances that it has not replaced yet can stay.
   const from = activeRollout(state, desired.guid)?.change?.from;
   const before = from === undefined ? undefined : lrpAt(state, desired, from);
   if (
@@ -78,8 +78,8 @@ export function isPaused(state: ClusterState, { guid }: DesiredLrp): boolean {
 }
 
 /**
- * Instances that do not start again by themselves, or only after a long wait.
- * @param until leaves out those whose state is newer than this time
+ * Instances that will not restart automatically, or only after a long backoff.
+ * @param until excludes instances whose state changed after this time
  */
 export function stuckIndexes(state: ClusterState, { guid }: DesiredLrp, until = Infinity): number[] {
   return [...(state.actual.get(guid) ?? [])].flatMap(([index, { ordinary, suspect }]) => {

@@ -8,7 +8,7 @@ import { judge } from './service-health.ts';
 test.each([
   ['start-timeout', true],
   ['check-failed', false],
-] as const)('a service that fails by %s is told to increase start_period: %s', (code, isTold) => {
+] as const)('a service that fails with %s gets a hint to increase start_period: %s', (code, isTold) => {
   const desired = buildDesired({ instances: 1, healthcheck: { test: ['CMD', 'ok'] } });
   const actual = buildActual({ state: 'CRASHED', crashCount: 9, crashCause: { code } });
   const { state } = stateReplica({ desired: [desired], actual: [actual] });

@@ -1,4 +1,4 @@
-/** How the LRP of a service is, and whether its step has succeeded. */
+/** Determines a service's health, and whether its deployment step has succeeded. */
 
 import { type LrpSituation, lrpHealth, type RowHealth } from '../../api/workloads/row-health.ts';
 import { spanOf } from '../../base/core/words.ts';
@@ -63,20 +63,20 @@ export function serviceHealth(state: ClusterState, desired: DesiredLrp, now: num
   return { health, why, wanted, ready: serving - completed, completed };
 }
 
-/** An instance may crash until what it needs has started. So it gets one more try after its first wait. */
+/** An instance may crash until its dependencies have started, so allow one more attempt after the first backoff. */
 export const crashesMax = defaults.crashImmediateRestarts + 1;
-/** Other instances may still stop and make room. */
+/** Time for other instances to stop and free up capacity. */
 export const placelessMs = 15_000;
-/** A cell reports a start only when the checks pass. After this time the container has surely been started. */
+/** A cell only reports a start once the checks pass. After this long, assume the container has started. */
 const startedMs = 10_000;
 
 export interface Judged {
   readonly state: ClusterState;
   readonly desired: DesiredLrp;
   readonly service: ApplicationService;
-  /** It is meant to end, or another service waits until it has. */
+  /** It is a one-shot service, or another service waits for it to complete. */
   readonly mustComplete: boolean;
-  /** Another service waits until it is healthy, which an instance that has exited is not. */
+  /** Another service waits for it to be healthy, so an exited instance does not qualify. */
   readonly mustBeHealthy?: boolean;
   readonly now: number;
 }
@@ -85,7 +85,7 @@ type Verdict = Pick<Step, 'state' | 'text'>;
 const going: Verdict = { state: 'going' };
 const failed = (text: string): Verdict => ({ state: 'failed', text });
 
-/** The instances that can run now. One that belongs to a cell which is away holds up nothing. */
+/** The instances that can run now. An instance tied to a cell that is down does not block the step. */
 const instancesOf = (state: ClusterState, desired: DesiredLrp): IndexRecords[] =>
   [...wantedIndexes(desired)]
     .filter((index) => takesPart(state, desired, index))
@@ -104,11 +104,13 @@ export function hasStarted(state: ClusterState, desired: DesiredLrp, now: number
   );
 }
 
-/** The engine judges an update. This judges what is left: new instances, and those that nothing replaces. */
+/**
+ * The rollout engine evaluates updates. This evaluates the rest: new instances, and those that are not being replaced.
+ */
 export function judge(judged: Judged, { action, since = 0, definition }: Step): Verdict {
   const { state, desired } = judged;
   const { at = 0, change, kind, ended } = state.rollouts.get(desired.guid)?.value ?? {};
-  // A later update would return to this definition only if that was healthy when it took over.
+  // A later update only uses this definition as its rollback target if it was healthy at the time.
   if (action === 'update' && change && at > since && change.from === definition && change.to !== definition)
     return { state: 'done' };
   const rollout = activeRollout(state, desired.guid);
@@ -177,7 +179,7 @@ export function hasRelapsed({ state, application }: Applying, step: Step): boole
   );
 }
 
-/** For an update that has replaced everything: the new instances are healthy, and no old one gets clients. */
+/** After an update has replaced every instance: whether the new ones are healthy and no old one receives traffic. */
 export const isAllNew = (judged: Omit<Judged, 'service'>): boolean =>
   instancesOf(judged.state, judged.desired).every(
     (records) => isGood(judged, records) && records.evacuating?.routable !== true,
@@ -190,10 +192,10 @@ function isGood(
   const { state, since = 0, crashCount = 0, rollout } = records.ordinary ?? {};
   if (state === 'COMPLETED') return mustComplete || mustBeHealthy !== true;
   if (mustComplete || !serves(records)) return false;
-  // It has passed its check, and its update has given it the time that the file asks for.
+  // The instance has passed its health check, and the update has already waited for the configured time.
   const isProven = rollout !== undefined && crashCount === 0 && desired.healthcheck?.test !== undefined;
   if (isProven && records.evacuating?.routable !== true) return true;
-  // A program that exits at once has started, too.
+  // Wait a little, because even a program that exits immediately is briefly running.
   return (
     state !== 'RUNNING' ||
     now - since >= (crashCount > 0 ? defaults.updateSteadyMs : defaults.rolloutSteadyMs)
@@ -205,7 +207,7 @@ function isHopeless({ desired, now }: Judged, { ordinary, suspect }: IndexRecord
   const { state, crashCount, crashCause, placementError, since } = ordinary;
   if (state === 'CRASHED') {
     if (nextStartOf(ordinary) === undefined || neverRan(crashCause)) return true;
-    // Short delays of its own policy must not give it less time than the usual pauses do.
+    // A restart policy with short delays must not get less time than the default backoff allows.
     const hadTime = ordinary.pauseMs === undefined || now - begunAt >= defaults.crashBackoffMs;
     return crashCount >= crashesMax && hadTime;
   }

@@ -1,4 +1,4 @@
-/** What servers do with sidecars: their images, secrets, volumes and room, and what a viewer sees of them. */
+/** Tests how servers handle sidecars: images, secrets, volumes, resources, and what viewers can see. */
 
 import { describe, expect, test } from 'vitest';
 import {
@@ -46,7 +46,7 @@ async function makeOlder(world: ApplicationWorld, id: string): Promise<void> {
   await world.pass(250);
 }
 
-test('the image of a sidecar is pinned, stays until --pull, and belongs to its cell', async () => {
+test("a sidecar's image is pinned until --pull, and is listed among its cell's images", async () => {
   const { world, state, sidecar, instance } = await begin();
   await world.up(shop());
   expect(sidecar()?.imageDigest).toBe(digest('a'));
@@ -57,7 +57,7 @@ test('the image of a sidecar is pinned, stays until --pull, and belongs to its c
   expect(sidecar()?.imageDigest).toBe(digest('b'));
 });
 
-test('an update with another image does not keep the digest that a client left in it', async () => {
+test("changing a sidecar's image discards a stale digest sent by the client", async () => {
   const { world, sidecar } = await begin();
   await world.up(shop());
   const image = 'hub.example.org/vpn:2';
@@ -70,7 +70,7 @@ test('an update with another image does not keep the digest that a client left i
   expect(sidecar()).toMatchObject({ image, imageDigest: digest('c') });
 });
 
-test('its memory and disk count, and its volume keeps the instance on a cell', async () => {
+test("a sidecar's memory and disk are reserved, and its volume ties the instance to a cell", async () => {
   const { world, state, instance } = await begin();
   await world.up(
     shop({ memoryMb: 500, diskMb: 100, mounts: [{ kind: 'volume', volume: 'keys', path: '/keys' }] }),
@@ -86,14 +86,14 @@ test.each<[Partial<SidecarInput>, string]>([
   [{ memoryMb: 2_000 }, 'no-room'],
   [{ capAdd: ['NET_ADMIN'] }, 'rights'],
   [{ devices: ['tun'] }, 'devices'],
-])('a sidecar with %j finds no place', async (sidecar, code) => {
+])('a sidecar with %j cannot be placed', async (sidecar, code) => {
   const { world, instance } = await begin();
   await world.call('desireLrp', { body: { guid, image: 'web', sidecars: [{ ...vpn, ...sidecar }] } });
   await world.pass(2_000);
   expect(instance()?.placementError?.cause?.code).toBe(code);
 });
 
-test('a cell of an older release keeps new sidecars out, and gets no instance that has some', async () => {
+test('an older cell blocks new sidecars and is not assigned instances that have them', async () => {
   const { world, instance } = await begin();
   await world.call('desireLrp', { body: { guid, image: 'web', instances: 0, sidecars: [vpn] } });
   for (const id of ['a', 'b']) await makeOlder(world, id);
@@ -105,7 +105,7 @@ test('a cell of an older release keeps new sidecars out, and gets no instance th
   expect(instance()?.placementError?.cause?.code).toBe('sidecars');
 });
 
-test('a new value of its secret updates the instance', async () => {
+test("changing a sidecar's secret updates the instance", async () => {
   const { world, sidecar } = await begin();
   const uses = { secrets: [{ name: 'shop_key' }] };
   await world.up(shop(uses));
@@ -116,7 +116,7 @@ test('a new value of its secret updates the instance', async () => {
   expect(sidecar()?.secrets).toEqual([{ name: 'shop_key', version: 3 }]);
 });
 
-test('a plan names what changes in a sidecar, and a VOLUME of its image that nothing keeps', async () => {
+test('the plan lists sidecar changes and warns about an unmounted image VOLUME', async () => {
   const { world } = await begin();
   await world.up(shop());
   world.imageVolumes.set(`${vpn.image}@${digest('a')}`, ['/state']);
@@ -131,7 +131,7 @@ test('a plan names what changes in a sidecar, and a VOLUME of its image that not
   );
 });
 
-test('a VOLUME of the image of a new sidecar gets a volume, which stays', async () => {
+test("a new sidecar gets a volume for its image's VOLUME, and keeps it", async () => {
   const { world, sidecar } = await begin();
   const image = 'local:1';
   world.imageVolumes.set(image, ['/state/']);
@@ -141,7 +141,7 @@ test('a VOLUME of the image of a new sidecar gets a volume, which stays', async 
   expect((await world.plan(shop({ image }))).hasChanges).toBe(false);
 });
 
-test('an instance that stops first keeps running when no cell has the new image of its sidecar', async () => {
+test("a stop-first instance keeps running if no cell has its sidecar's new image", async () => {
   const { world, instance } = await begin();
   const mounts = [{ kind: 'volume' as const, volume: 'keys', path: '/keys' }];
   await world.up(shop({ mounts }));
@@ -151,7 +151,7 @@ test('an instance that stops first keeps running when no cell has the new image 
   expect(instance()).toMatchObject({ state: 'RUNNING', instanceGuid: before });
 });
 
-test('a viewer sees no value of a sidecar, in a record, a history or a plan', async () => {
+test("hides a sidecar's values from viewers in records, history and plans", async () => {
   const { world, state, lrp } = await begin();
   const spelled = (mark: string): Partial<SidecarInput> => ({
     env: [{ name: 'KEY', value: mark }],
@@ -183,7 +183,7 @@ test.each<[unknown[], RegExp]>([
   [[{ ...vpn, ports: [80] }], /ports/],
   [[{ ...vpn, completes: 'may' }], /requires the "after" setting, because/],
   [[{ ...vpn, after: 'started', waitsFor: ['vpn'] }], /earlier sidecars/],
-])('bad sidecars are refused (%#)', (sidecars, why) => {
+])('rejects invalid sidecars (%#)', (sidecars, why) => {
   expect(
     sidecarsSchema
       .safeParse(sidecars)
@@ -195,7 +195,7 @@ test.each<[unknown[], RegExp]>([
 const tunnel = { capAdd: ['NET_ADMIN'] };
 const night = { name: 'night' };
 
-test('nothing that runs unattended bypasses a VPN', async () => {
+test('scheduled jobs cannot bypass a VPN sidecar', async () => {
   const { world, state } = await begin();
   await world.up(shop());
   const job = {
@@ -221,7 +221,7 @@ test('nothing that runs unattended bypasses a VPN', async () => {
   expect(state.tasks.size).toBe(0);
 });
 
-test('a job runs inside a sidecar, until that is removed', async () => {
+test('a job runs inside a sidecar until the sidecar is removed', async () => {
   const { world, state } = await begin();
   await world.up(shop());
   const add = (names: { service: string; sidecar?: string }) =>
@@ -238,7 +238,7 @@ test('a job runs inside a sidecar, until that is removed', async () => {
   expect((await world.call('getSchedule', { params: night })).obstacle).toContain('has no sidecar vpn');
 });
 
-test('a viewer cannot test a guess at a value of a sidecar with a plan', async () => {
+test("a viewer cannot use a plan to guess a sidecar's values", async () => {
   const { world } = await begin();
   const env = [{ name: 'KEY', value: 'right' }];
   await world.up(shop({ env }));
@@ -266,7 +266,7 @@ test('a sidecar that has exited with status 0 shows in why, apps and the plan', 
   expect(services[0]?.sidecars).toEqual([{ ...vpn, volumes: ['keys'], ended: 1 }]);
 });
 
-test('the sidecar that writes a volume is its writer, and runs the commands of its backups', async () => {
+test('a sidecar that writes to a volume is listed as its writer and runs its backup commands', async () => {
   const { world, state } = await begin();
   const mount = { kind: 'volume' as const, volume: 'keys', path: '/keys' };
   const lrp = {
@@ -283,7 +283,7 @@ test('the sidecar that writes a volume is its writer, and runs the commands of i
   expect(commandsLrp(state, volume, settings)).toEqual({ service: guid, sidecar: 'vpn' });
 });
 
-describe('a service that gets the volume of a sidecar', () => {
+describe("a service that takes over a sidecar's volume", () => {
   const mountsOf = (volume: string) => [{ kind: 'volume' as const, volume, path: '/data' }];
   const db = { name: 'db', image: 'db', mounts: mountsOf('data') };
   const apart = (web: object = {}, lrp: object = {}) =>
@@ -303,14 +303,14 @@ describe('a service that gets the volume of a sidecar', () => {
     },
   );
 
-  test('does not start when the sidecar stays, because the update has failed', async () => {
+  test('does not start if a failed update leaves the sidecar running', async () => {
     const { world, state } = await begin();
     await world.up(buildShop([buildService('web', { sidecars: [db] })]));
     expect((await world.up(apart({}, { memoryMb: 100_000 }))).state).toBe('failed');
     expect(state.desired.has('shop_db' as ProcessGuid)).toBe(false);
   });
 
-  test('cannot give another one in exchange', async () => {
+  test('cannot swap volumes with another service', async () => {
     const { world } = await begin();
     const both = (a: string, b: string) =>
       buildShop([
@@ -322,7 +322,7 @@ describe('a service that gets the volume of a sidecar', () => {
   });
 });
 
-test('a request that takes a sidecar for an LRP learns its name', async () => {
+test('addressing a sidecar as an LRP suggests the correct name', async () => {
   const { world } = await begin();
   await world.up(shop());
   await expect(world.call('getLrp', { params: { guid: 'shop_vpn' } })).rejects.toMatchObject({
@@ -331,7 +331,7 @@ test('a request that takes a sidecar for an LRP learns its name', async () => {
   });
 });
 
-test('with pull_policy always, each apply and each restart takes the newest image of a service and of a sidecar', async () => {
+test('with pull_policy always, every deployment and restart uses the latest service and sidecar images', async () => {
   const { world, sidecar } = await begin();
   const always = { image: vpn.image, pull: 'always' } as const;
   const spec = buildShop([buildService('web', { ...always, sidecars: [{ ...vpn, ...always }] })]);

@@ -1,4 +1,4 @@
-/** The images of the sidecars of an application, and the data in their `VOLUME`s. A revision has both in its services. */
+/** Pins sidecar images and adds volumes for their `VOLUME`s. Both are stored in the revision's services. */
 
 import { endedSidecarsText } from '../../api/workloads/sidecar-text.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
@@ -18,7 +18,7 @@ import type { ServiceChange } from './compare-services.ts';
 import { declaredBy, unkept } from './image-volumes.ts';
 import type { Kept } from './kept.ts';
 
-/** @param last by LRP: what runs, or ran last */
+/** @param last the running or last-run definition of each LRP */
 export async function withWholeSidecars(
   context: ApiContext,
   spec: ApplicationSpec,
@@ -45,8 +45,8 @@ export async function withWholeSidecars(
 }
 
 /**
- * As for a service, a `VOLUME` of the image gets a volume without a name. Only a new sidecar gets one, because a new mount
- * would hide the data of one that runs. Those that it has stay.
+ * Adds an anonymous volume for each image `VOLUME`, as for a service. Only a new sidecar gets new ones, because a new
+ * mount would hide a running sidecar's data. Existing volumes are kept.
  */
 function withImageVolumes(
   sidecar: Sidecar,
@@ -68,7 +68,7 @@ function withImageVolumes(
     : [];
   const more = unkept([...had, ...fresh], sidecar).map(mountAt);
   const mounts = [...(sidecar.mounts ?? []), ...more];
-  // An image may name a path that cannot be mounted, or too many.
+  // An image may declare too many paths, or one that cannot be mounted.
   return more.length > 0 && mountsSchema.safeParse(mounts).success ? { ...sidecar, mounts } : sidecar;
 }
 
@@ -93,7 +93,10 @@ export function sidecarWarnings(
   ];
 }
 
-/** To start one again, all containers of its instance must restart. An apply without a change must not do that. */
+/**
+ * Only warns, because restarting an exited sidecar restarts the whole instance, which a deployment without changes must
+ * not do.
+ */
 const endedWarnings = ({ replica }: ApiContext, { guid }: DesiredLrp): string[] =>
   [...(replica.state.actual.get(guid) ?? [])].flatMap(([index, { ordinary }]) => {
     const [name, text] = [instanceName(guid, index), endedSidecarsText(ordinary?.value ?? {})];

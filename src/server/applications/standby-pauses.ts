@@ -1,4 +1,4 @@
-/** What the plan of an application says about the pauses of the standby copies that it turns on or changes. */
+/** Estimates the container pauses for the standby copies that a plan enables or changes. */
 
 import { withStandby } from '../../api/volumes/standby.ts';
 import { type PauseOutlook, pauseOutlook } from '../../api/volumes/standby-pause.ts';
@@ -11,7 +11,7 @@ import { withVolumeFailover } from './failover.ts';
 import type { Prepared } from './prepare.ts';
 import { recordsOf, type VolumeChange } from './volumes.ts';
 
-/** The volumes of the plan with their estimates, and a warning with the ways on for each pause that may not fit. */
+/** Adds estimates to the plan's volumes, and a warning with possible fixes for each pause that may exceed its limit. */
 export function withPauses(
   prepared: Prepared,
   mirrored: ReadonlyMap<string, unknown>,
@@ -32,7 +32,7 @@ export function withPauses(
   return { volumes, warnings };
 }
 
-/** Of the volumes of several instances, the largest one answers. */
+/** For per-instance volumes, the estimate uses the largest. */
 function outlookOf(
   { state, target, switches }: Prepared,
   { name, action, adopts = [] }: VolumeChange,

@@ -1,4 +1,4 @@
-/** Decides from the records which steps of an apply have ended, and which may begin. */
+/** Determines from the records which deployment steps have finished and which may start. */
 
 import { spanOf } from '../../base/core/words.ts';
 import type { Step } from '../../model/application-record.ts';
@@ -12,7 +12,7 @@ import { handoversOf, waitsFor } from './handover.ts';
 import { hasRelapsed, hasStarted, judge } from './service-health.ts';
 import { mayOverlap, type Recall, recallOf, requiredBy, stepWatchedUntil, updateOf } from './watched.ts';
 
-/** A step that must wait for another one, or is left out because that one has failed. */
+/** Why a step must wait for another step, or is skipped because that step failed. */
 interface Obstacle {
   readonly isFinal: boolean;
   readonly text: string;
@@ -20,9 +20,9 @@ interface Obstacle {
 
 interface NextSteps {
   readonly steps: Step[];
-  /** The waiting steps that nothing holds up. */
+  /** The waiting steps that are no longer blocked. */
   readonly due: Step[];
-  /** The updates that must return now. */
+  /** The updates that must be rolled back now. */
   readonly recalls: Recall[];
 }
 
@@ -37,7 +37,7 @@ export function nextSteps(applying: Applying): NextSteps {
     const recall = recallOf(applying, steps, step);
     if (recall === undefined) continue;
     steps[place] = { ...step, state: 'going' };
-    // An old version may crash until the old versions of those that it needs are back.
+    // An old version may crash until its dependencies have been rolled back too.
     if (requiredBy(applying.revision, [...recalls.keys()], step.name).length === 0) recalls.set(step, recall);
   }
   const due: Step[] = [];
@@ -54,10 +54,13 @@ export function nextSteps(applying: Applying): NextSteps {
   };
 }
 
-/** New routes gather for `ms`, while more than `above` others wait for their services. */
+/** New routes are batched for `ms` while more than `above` others are waiting for their services. */
 export const routeGathering = { above: 10, ms: 10_000 } as const;
 
-/** Many services become healthy one after the other, and each write of routes reloads HAProxy. A guard never waits. */
+/**
+ * Batches new routes, because services become healthy one by one and every route write reloads HAProxy. Routes with
+ * access rules are never delayed.
+ */
 function withoutGathered({ revision, now }: Applying, steps: readonly Step[], due: Step[]): Step[] {
   const fresh = steps.filter(({ kind, action }) => kind === 'route' && action === 'create');
   const coming = fresh.filter((step) => step.state === 'waiting' && !due.includes(step));
@@ -98,7 +101,7 @@ function judged({ state, application, revision, now }: Applying, step: Step): St
 
 const nameOf = ({ kind, name }: Step): string => (kind === 'route' ? `route ${name}` : name);
 
-/** Undefined: the other step has succeeded. */
+/** Returns undefined if the other step has succeeded. */
 function behind(other: Step, goal: string): Obstacle | undefined {
   if (other.state === 'done') return undefined;
   if (!isOver(other)) return { isFinal: false, text: `waiting until ${nameOf(other)} ${goal}` };
@@ -108,7 +111,7 @@ function behind(other: Step, goal: string): Obstacle | undefined {
 const worstOf = (obstacles: readonly (Obstacle | undefined)[]): Obstacle | undefined =>
   obstacles.find((one) => one?.isFinal) ?? obstacles.find((one) => one !== undefined);
 
-/** Undefined: the step may begin. */
+/** Returns undefined if the step may start. */
 export function obstacleOf(applying: Applying, steps: readonly Step[], step: Step): Obstacle | undefined {
   const first = step.isFirst === true ? [] : steps.filter(({ isFirst }) => isFirst === true);
   const own =
@@ -120,7 +123,7 @@ export function obstacleOf(applying: Applying, steps: readonly Step[], step: Ste
   return worstOf([...first.map((other) => behind(other, 'is removed')), ...own]);
 }
 
-/** The updates that a service relies on. One may still fail, although the services between the two are done. */
+/** The updates of a service's transitive dependencies. One may still fail after the services in between are done. */
 const updatesUnder = (applying: Applying, steps: readonly Step[], name: string): Step[] =>
   requiredBy(applying.revision, steps, name).filter((other) =>
     other.action === 'update' ? other.definition !== undefined : isUpdating(applying, other),
@@ -131,7 +134,7 @@ function isUpdating(applying: Applying, step: Step): boolean {
   return rollout !== undefined && (rollout.ended === undefined || step.state === 'failed');
 }
 
-/** Waits for the whole step, and says so when only its watch is left. */
+/** Waits for the whole step, and reports when only its monitoring period remains. */
 const behindAll = (applying: Applying, other: Step, goal: string): Obstacle | undefined =>
   behind(
     other,
@@ -171,7 +174,7 @@ function beforeService(applying: Applying, steps: readonly Step[], step: Step) {
   ];
 }
 
-/** Clients go to a new target when it is healthy. Other settings, such as a password, do not wait. */
+/** Traffic moves to a new target once it is healthy. Other settings, such as a password, apply immediately. */
 function beforeRoute(applying: Applying, steps: readonly Step[], step: Step) {
   const { state, application, revision } = applying;
   const had = state.edge.routes.get(step.name)?.value.targets ?? [];
@@ -189,7 +192,10 @@ function beforeRoute(applying: Applying, steps: readonly Step[], step: Step) {
   });
 }
 
-/** Old services may still need what left the file, so it goes last. Of these, each goes before those that it needs. */
+/**
+ * Removals run last, because old instances may still need the removed services. Each is removed before its
+ * dependencies.
+ */
 function beforeRemoval(applying: Applying, steps: readonly Step[], step: Step) {
   const { application, now } = applying;
   const changes = step.isFirst === true ? [] : steps.filter(({ action }) => action !== 'remove');
@@ -203,7 +209,7 @@ function beforeRemoval(applying: Applying, steps: readonly Step[], step: Step) {
       other.kind === 'service' &&
       users.some(({ name }) => name === other.name),
   );
-  // The edge hosts still send clients for a moment after a route is removed.
+  // Edge hosts keep forwarding traffic briefly after a route is removed.
   const routes = steps.filter(
     (other) =>
       step.kind === 'service' &&

@@ -1,4 +1,4 @@
-/** Which values of secrets, images and folders an application gets when its file does not say it. */
+/** Tests which secret values, images and directory contents an application gets when its file does not specify them. */
 
 import { expect, test } from 'vitest';
 import {
@@ -18,7 +18,7 @@ const params = { name: 'shop' };
 const name = 'shop_password';
 const password = { params: { name }, query: { kind: 'secret' } } as const;
 
-/** Without a value it is an export, which keeps the stored one. */
+/** Without a value, the spec is like an export and keeps the stored secret. */
 const shop = (value?: string, run = 'serve') =>
   buildShop([buildService('db', { run, secrets: [{ name, env: 'PASSWORD' }] })], {
     secrets: [value === undefined ? { kind: 'secret', name } : buildSecret(name, value)],
@@ -29,7 +29,7 @@ async function down(world: ApplicationWorld): Promise<void> {
   await world.ended();
 }
 
-test('after a password has failed, the export keeps the one that runs', async () => {
+test('after a failed password change, the export keeps the running password', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(shop('good'));
   await world.up(shop('bad', 'exit 3'));
@@ -53,7 +53,7 @@ test('the plan names the service that reloads a changed file', async () => {
   ]);
 });
 
-test('a rollback does not change a secret that somebody else has stored', async () => {
+test('a rollback does not change a secret that the application does not own', async () => {
   const world = await ApplicationWorld.begin();
   const set = (value: string) =>
     world.call('setSecret', { ...password, body: { base64: buildSecret(name, value).base64 } });
@@ -63,7 +63,7 @@ test('a rollback does not change a secret that somebody else has stored', async 
   expect((await world.plan({ to: 1 })).secrets).toEqual([]);
 });
 
-test('a rollback is refused when the value is gone, also if its number has been used again', async () => {
+test('rejects a rollback to a deleted secret value, even if its version number was reused', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(shop('first'));
   await down(world);
@@ -74,7 +74,7 @@ test('a rollback is refused when the value is gone, also if its number has been 
   await expect(world.plan({ to: 1 })).rejects.toThrow(refusal);
 });
 
-test('a plan is refused when somebody has pushed an image since', async () => {
+test('rejects a plan if an image was pushed after it was made', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(shop('first'));
   const spec = { ...shop('first'), services: [...shop('first').services, buildService('web')] };
@@ -92,14 +92,14 @@ test('a service has the same image after down and up', async () => {
   const id = `sha256:${'a'.repeat(64)}`;
   await world.server.put(key, JSON.stringify({ v: 1, image: 'db:1', id, platform: 'linux/x64', cells: [] }));
   await world.up(shop('first'));
-  // Now the name means nothing any more, as when a registry has moved it.
+  // The tag no longer resolves to that image, as if it had moved in a registry.
   await world.server.bbs.commit([{ compare: [], puts: [], deletes: [key] }], world.server.life);
   await down(world);
   await world.up(shop('first'));
   expect(world.lrp('db')?.imageDigest).toBe(id);
 });
 
-test('the plan tells when a folder has got its first files, each time until it fills the volume', async () => {
+test("the plan keeps reporting a directory's first files until the volume is refilled", async () => {
   const world = await ApplicationWorld.begin();
   const name = 'plugins.folder';
   const services = [buildService('web', { mounts: [{ kind: 'volume', volume: name, path: '/plugins' }] })];
@@ -115,14 +115,14 @@ test('the plan tells when a folder has got its first files, each time until it f
   });
   await world.up({ spec, refill: [name] });
   expect(await world.plan(spec)).toMatchObject({ hasChanges: false, warnings: [] });
-  // Nobody wants to replace data by an empty directory.
+  // Never offer to replace data with an empty directory.
   const emptied = buildShop(services, {
     volumes: [{ name, fill: { folder: 'plugins', digest: emptyDigest } }],
   });
   expect(await world.plan(emptied)).toMatchObject({ volumes: [], warnings: [] });
 });
 
-test('a cell gets the names of the application and its services with a secret that came with them', async () => {
+test('a cell receives the application and service names along with a secret that the application owns', async () => {
   const world = await ApplicationWorld.begin();
   await world.call('setSecret', { params: { name: 'other' }, body: { base64: btoa('shop') } });
   const db = buildService('db', {
@@ -148,7 +148,7 @@ test('a cell gets the names of the application and its services with a secret th
   expect(await namesWith('other')).toBeUndefined();
 });
 
-test('a file with a signal changes, and returns, without a new instance', async () => {
+test('a file with a signal is updated and rolled back without replacing the instance', async () => {
   const world = await ApplicationWorld.begin();
   const reloading = (value: string) =>
     buildShop([buildService('db', { secrets: [{ name, signal: 'SIGHUP' }] })], {

@@ -1,4 +1,4 @@
-/** Applications as operators see them: the record, with what runs now. */
+/** Application views, which combine the record with the running state. */
 
 import type {
   ApplicationRow,
@@ -42,7 +42,7 @@ export interface ViewContext {
   failoverOf(name: string): ApplicationRow['failover'];
   outageOf(name: string): string | undefined;
   followOf(name: string): ApplicationRow['follow'];
-  /** Undefined: there is no such route. */
+  /** Returns undefined if the route does not exist. */
   routeOf(name: string): RouteView | undefined;
 }
 
@@ -132,7 +132,7 @@ function progressText(state: ClusterState, application: Application): string {
     : `${steps.length - open.length} of ${steps.length} steps completed`;
 }
 
-/** What is broken now comes before what failed earlier. */
+/** Current problems take priority over earlier failures. */
 function overallHealth(
   state: ClusterState,
   application: Application,
@@ -239,7 +239,9 @@ const volumeNames = (work: WithMounts): string[] => [
   ...new Set(volumeMounts(work).map(({ volume }) => volume)),
 ];
 
-/** The leader notes a moment later that a one-shot service has completed. It must not be `starting` meanwhile. */
+/**
+ * The leader records a one-shot service's completion with a short delay. Do not show it as `starting` in the meantime.
+ */
 function stepView(applying: Applying, step: Step): Step {
   const { state, application, now } = applying;
   const text = step.text ?? doingOf(applying, step);
@@ -251,7 +253,7 @@ function stepView(applying: Applying, step: Step): Step {
   return { ...step, text, ...(isDone && { state: 'done' }) };
 }
 
-/** Its cell starts no second writer of a host directory or a `VOLUME`. */
+/** A cell does not start a second writer on a bind mount or `VOLUME` that a stray container uses. */
 const waitsForStray = (state: ClusterState, lrp: DesiredLrp): boolean =>
   state.strays.size > 0 &&
   placesOnCells(state, lrp).some(({ cellId, index }) => {
@@ -259,7 +261,10 @@ const waitsForStray = (state: ClusterState, lrp: DesiredLrp): boolean =>
     return strays.some((one) => one.guid === lrp.guid && one.index === index);
   });
 
-/** What a step does or waits for. Nothing in it counts time, so a client prints it when it changes. */
+/**
+ * Describes what a step is doing or waiting for. Contains no elapsed time, so a client can print it whenever it
+ * changes.
+ */
 function doingOf(applying: Applying, step: Step): string | undefined {
   const { state, application, now } = applying;
   if (step.state === 'waiting') return obstacleOf(applying, application.apply.steps, step)?.text;

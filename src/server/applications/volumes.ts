@@ -1,4 +1,4 @@
-/** The volumes of an application. It creates them and changes their settings, but never removes one. */
+/** Manages an application's volumes. A deployment creates and configures them, but never removes one. */
 
 import type { Adoption } from '../../api/applications/adoption.ts';
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
@@ -36,13 +36,13 @@ export type VolumeChange = ApplicationPlan['volumes'][number];
 const mountedBy = (lrps: readonly (DesiredLrpSpec | undefined)[]): Set<string> =>
   new Set(lrps.flatMap((lrp) => (lrp === undefined ? [] : volumeMounts(lrp).map(({ volume }) => volume))));
 
-/** Whether an entry of the file stands for one volume for each instance. */
+/** Whether a file entry defines one volume per instance. */
 export const isForEach = ({ services, volumes }: Revision, name: string): boolean =>
   services.some(({ lrp }) =>
     volumeMounts(lrp).some((mount) => mount.volume === name && (mount.each ?? lrp.everyCell)),
   ) && !volumes.some((one) => one.name === name && one.driver);
 
-/** The volumes that one entry of the file stands for. */
+/** The volume records for one file entry. */
 export function recordsOf(state: ClusterState, target: Revision, name: string): Volume[] {
   if (isForEach(target, name))
     return volumesIn(state, target.name).filter((one) => one.name.startsWith(`${name}.`));
@@ -60,7 +60,7 @@ interface Compared {
   readonly now: number;
 }
 
-/** Lists what an apply does to the volumes of an application. Throws for an entry that Skep cannot follow. */
+/** Lists a deployment's volume changes. Throws if an entry cannot be applied. */
 export function compareVolumes(
   state: ClusterState,
   application: Application | undefined,
@@ -109,7 +109,7 @@ function checkFailover(
   }
 }
 
-/** An entry of the file, and what the cluster has for it. */
+/** A file entry and its current state in the cluster. */
 interface EntryState {
   readonly entry: ApplicationVolume;
   readonly records: readonly Volume[];
@@ -117,7 +117,7 @@ interface EntryState {
   readonly isNewlyMounted: boolean;
 }
 
-/** Decides what the apply does for one entry. Undefined: nothing. */
+/** Returns the change for one entry, if any. */
 function chooseChange(
   application: Application | undefined,
   { current, refill, now }: Compared,
@@ -133,7 +133,7 @@ function chooseChange(
     const { folder } = fill;
     if (volume === undefined || volume.isNew === true) return { name, action: 'fill', folder, differences };
     if (refill.includes(name)) return { name, action: 'refill', folder, differences };
-    // Skep asks once about each change.
+    // Prompt only once for each change.
     const isDecided = current?.volumes.some((one) => one.name === name && one.fill?.digest === fill.digest);
     if (isOutdated(application, entry) && !isDecided)
       return { name, action: 'outdated', folder, differences };
@@ -159,7 +159,7 @@ function storedSinceDown(
   return [...mounted].filter((name) => recordsOf(state, current, name).length > 0);
 }
 
-/** Whether the directory of an entry has changed since it filled the volume. */
+/** Whether an entry's directory has changed since the volume was populated from it. */
 export const isOutdated = (
   application: Application | undefined,
   { name, fill }: ApplicationVolume,
@@ -170,7 +170,7 @@ export const isOutdated = (
   fill.digest !== emptyDigest &&
   application.filled[name] !== fill.digest;
 
-/** Warns about each directory that differs from what filled its volume, unless the plan says so already. */
+/** Warns about each directory that has changed since its volume was populated, unless the plan already shows it. */
 export function outdatedWarnings(
   application: Application | undefined,
   { volumes }: Revision,
@@ -185,7 +185,7 @@ export function outdatedWarnings(
     );
 }
 
-/** The records with the volumes that have a driver, because a driver changes what the checks and the auction allow. */
+/** Adds the planned driver volumes to the records, because a driver affects validation and placement. */
 export function volumesAfter(
   state: ClusterState,
   { name: domain, volumes }: Revision,
@@ -241,13 +241,13 @@ const coverDifference = ({ backup }: Pick<ApplicationVolume, 'backup'>): Differe
   after: backup,
 });
 
-/** Whether the file and the record disagree about whether the backups of the cluster hold the volume. */
+/** Whether the file and the record disagree on including the volume in cluster backups. */
 const lacksCover = ({ backup }: ApplicationVolume, { noBackup }: Volume): boolean =>
   backup !== undefined && (backup === 'off') !== (noBackup === true);
 
 /**
- * Turns the backups of volumes on or off, as the file says.
- * @param since it changes only the volumes that were created from then on
+ * Enables or disables volume backups to match the file.
+ * @param since only changes volumes created at or after this time
  */
 export async function settleCovers(
   context: ApiContext,
@@ -263,13 +263,13 @@ export async function settleCovers(
   }
 }
 
-/** How the file changes the standby copy. A file that says nothing leaves alone what an operator has set. */
+/** How the file changes the standby copy. If the file omits the setting, the operator's choice is kept. */
 function standbyDifferences({ standby }: ApplicationVolume, volume: Volume, now: number): Difference[] {
   if (standby === undefined || withStandby(volume, standby, now) === volume) return [];
   return [{ field: 'standby copy', before: standbyText(volume.standby), after: standbyText(standby) }];
 }
 
-/** Gives volumes their settings before a service mounts them. The brain creates plain volumes by itself. */
+/** Configures volumes before a service mounts them. The brain creates plain volumes automatically. */
 export async function settleVolumes(context: ApiContext, call: Call, target: Revision): Promise<void> {
   const { replica, clock } = context;
   await settleCovers(context, call, target);

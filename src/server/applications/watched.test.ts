@@ -1,4 +1,4 @@
-/** The minute in which the cluster watches the updates of an apply, with the real brain on a virtual clock. */
+/** Tests a deployment's one-minute monitoring period, with the real brain on a virtual clock. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -27,7 +27,7 @@ const look = (world: ApplicationWorld) => world.call('getApplication', { params 
 const outcomes = async (world: ApplicationWorld) =>
   (await world.ended()).history.map(({ outcome }) => outcome);
 
-/** Version 2 was applied half a minute ago. */
+/** Deploys version 1, then version 2, and waits 30 s. */
 async function changed(specOf: (version: number) => ApplicationInput = shop): Promise<ApplicationWorld> {
   const world = await ApplicationWorld.begin();
   await world.up(specOf(1));
@@ -37,7 +37,7 @@ async function changed(specOf: (version: number) => ApplicationInput = shop): Pr
   return world;
 }
 
-test('the watches overlap, and the apply ends after the last one, also under a new leader', async () => {
+test('monitoring periods overlap and the deployment ends after the last, even across a leader change', async () => {
   const world = await changed();
   const { watchedUntil = Number.NaN, ...view } = await look(world);
   expect(world.started).toEqual(['db/0 2', 'web/0 2']);
@@ -53,29 +53,32 @@ test.each<[string, (version: number) => Service[]]>([
   ['is still watched', (version) => [web(version)]],
   ['has ended its own watch', (version) => [{ ...web(version), update: { watchMs: 0 } }]],
   ['needs it through another', (version) => [service('api', {}, { db: 'started' }), web(version, {}, 'api')]],
-])('after a late failure, a dependant that %s returns too, and both are problems', async (_how, others) => {
-  const world = await changed((version) => buildShop([db(version), ...others(version)]));
-  expect(images(world)).toEqual(['db:2', 'web:2']);
-  world.badImages.add('db:2');
-  await world.until(() => world.lrp('web')?.generation === 1);
-  expect(world.instance('db')).toMatchObject({ state: 'RUNNING' });
-  await world.elect();
-  const { apply, history } = await world.ended();
-  expect(images(world)).toEqual(['db:1', 'web:1']);
-  expect(history[0]?.text).toMatch(/^db: /);
-  expect(apply.steps.at(-1)?.text).toBe(
-    'it depends on db, which failed to update; it was rolled back to the previous version',
-  );
-  expect(updateProblems(world.state).map(({ code }) => code)).toEqual(['update.failed', 'update.failed']);
-});
+])(
+  'after a late failure, a dependant that %s also rolls back, and both are reported',
+  async (_how, others) => {
+    const world = await changed((version) => buildShop([db(version), ...others(version)]));
+    expect(images(world)).toEqual(['db:2', 'web:2']);
+    world.badImages.add('db:2');
+    await world.until(() => world.lrp('web')?.generation === 1);
+    expect(world.instance('db')).toMatchObject({ state: 'RUNNING' });
+    await world.elect();
+    const { apply, history } = await world.ended();
+    expect(images(world)).toEqual(['db:1', 'web:1']);
+    expect(history[0]?.text).toMatch(/^db: /);
+    expect(apply.steps.at(-1)?.text).toBe(
+      'it depends on db, which failed to update; it was rolled back to the previous version',
+    );
+    expect(updateProblems(world.state).map(({ code }) => code)).toEqual(['update.failed', 'update.failed']);
+  },
+);
 
-test('a late failure leaves alone what the service needs', async () => {
+test("a late failure does not roll back the service's dependencies", async () => {
   const world = await changed();
   world.badImages.add('web:2');
   expect(stepsOf(await world.ended())).toEqual(['db update done', 'web update failed']);
 });
 
-test('an operator who aborts one update returns only that one', async () => {
+test('aborting one update rolls back only that service', async () => {
   const world = await changed();
   await world.call('steerUpdate', { params: { guid: 'shop_db', order: 'abort' } });
   await world.ended();
@@ -94,7 +97,7 @@ test.each<[string, (version: number) => Service[]]>([
     (version) => [web(version, { mounts: [{ kind: 'volume', volume: 'data', path: '/data' }] })],
   ],
   ['a removal', (version) => (version === 1 ? [web(1)] : [])],
-])('%s waits for the watch, and is not touched after a late failure', async (_what, others) => {
+])('%s waits for the monitoring period, and is skipped after a late failure', async (_what, others) => {
   const world = await changed((version) => buildShop([db(version), ...others(version)]));
   const { apply, watchedUntil } = await look(world);
   expect([watchedUntil, apply.steps.at(-1)?.text]).toEqual([
@@ -105,7 +108,7 @@ test.each<[string, (version: number) => Service[]]>([
   expect((await world.ended()).apply.steps.at(-1)?.state).toBe('skipped');
 });
 
-test('a long watch holds a dependant back until its last minute', async () => {
+test('a long monitoring period delays a dependant until its last minute', async () => {
   const world = await changed((version) =>
     buildShop([{ ...db(version), update: { watchMs: 100_000 } }, web(version)]),
   );
@@ -114,7 +117,7 @@ test('a long watch holds a dependant back until its last minute', async () => {
   expect(images(world)).toEqual(['db:2', 'web:2']);
 });
 
-test('a bad change during the watch returns to the watched version, which counts as one that worked', async () => {
+test('a bad deployment during monitoring rolls back to the monitored version, which is marked successful', async () => {
   const world = await changed();
   world.badImages.add('web:3');
   await world.apply(buildShop([db(2), web(3)]));
@@ -124,7 +127,7 @@ test('a bad change during the watch returns to the watched version, which counts
   expect(images(world)).toEqual(['db:2', 'web:2']);
 });
 
-test('the next apply inherits a watch, and its failure counts against both revisions', async () => {
+test('the next deployment inherits a monitoring period, and a failure marks both revisions as failed', async () => {
   const world = await changed();
   await world.apply(buildShop([db(2), web(2), service('cache')]));
   await world.pass(5_000);
@@ -134,7 +137,7 @@ test('the next apply inherits a watch, and its failure counts against both revis
   expect(images(world)).toEqual(['db:1', 'web:1']);
 });
 
-test('a rollback during the watch does not count the revision as one that worked', async () => {
+test('a rollback during monitoring does not mark the revision as successful', async () => {
   const world = await changed();
   expect(JSON.stringify(await world.plan({ to: 1 }))).toContain('2 (being monitored)');
   await world.apply({ to: 1 });
@@ -156,7 +159,7 @@ test.each<[string, string, (world: ApplicationWorld) => Promise<unknown>]>([
     (world) => world.call('drainCell', { params: { id: world.instance('web')?.cellId ?? '' }, body: {} }),
   ],
   ['down', 'down', (world) => world.call('removeApplication', { params })],
-])('%s during the watch is accepted, and fails nothing', async (_what, state, act) => {
+])('%s during monitoring is accepted and causes no failure', async (_what, state, act) => {
   const world = await changed();
   await act(world);
   expect((await world.ended()).state).toBe(state);
@@ -167,7 +170,7 @@ test.each([
   [{ test: ['CMD', 'true'] }, 'up'],
   [{}, 'changing'],
 ])(
-  'without delay and monitor, only a health check spares the wait for an early exit: %j',
+  'without delay and monitor, only a health check skips the wait for an early exit: %j',
   async (healthcheck, state) => {
     const only = (image: string) =>
       buildShop([{ ...service('web', { image, healthcheck }), update: { steadyMs: 0, watchMs: 0 } }]);

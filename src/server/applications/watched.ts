@@ -1,6 +1,7 @@
 /**
- * An update ends with a watch of its new instances. The services that depend on it change meanwhile, so the watches
- * overlap. If it then fails, those return too. What cannot return waits until the watch has ended.
+ * An update ends with a monitoring period for its new instances. Dependent services update in the meantime, so the
+ * periods overlap. If the update then fails, they roll back too. Changes that cannot be rolled back wait until
+ * monitoring ends.
  */
 import type { Application, Revision, Step } from '../../model/application-record.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -13,7 +14,7 @@ import { hasCompleted } from './completed.ts';
 import { hasDueSchedules } from './schedules.ts';
 import { hasRelapsed, isAllNew } from './service-health.ts';
 
-/** The update to the definition of this step. An earlier apply may have begun it. */
+/** The update to this step's definition. An earlier deployment may have started it. */
 export function updateOf(
   { state, application }: Pick<Applying, 'state' | 'application'>,
   step: Step,
@@ -23,7 +24,7 @@ export function updateOf(
   return rollout && rollout.change?.to === step.definition ? rollout : undefined;
 }
 
-/** Undefined: more than the watch is left of this step, or nothing. */
+/** When the step's monitoring period ends, if monitoring is all that remains. */
 export function stepWatchedUntil(applying: Applying, step: Step): number | undefined {
   const { state, application, revision, now } = applying;
   const rollout = step.state === 'going' ? updateOf(applying, step) : undefined;
@@ -37,7 +38,7 @@ export function stepWatchedUntil(applying: Applying, step: Step): number | undef
   return isAllNew({ state, desired, now, ...goals }) ? until : undefined;
 }
 
-/** Undefined: more than watches is left of the apply, or nothing. */
+/** When the deployment's last monitoring period ends, if monitoring is all that remains. */
 export function watchedUntil(applying: Applying): number | undefined {
   const open = applying.application.apply.steps.filter(
     (step) => step.state !== 'done' || hasRelapsed(applying, step),
@@ -47,7 +48,9 @@ export function watchedUntil(applying: Applying): number | undefined {
   return Math.max(...ends);
 }
 
-/** For the next command: a revision that is only watched has worked so far, and its operator was told so. */
+/**
+ * Lets the next command treat a revision that is only being monitored as successful, as was reported to the operator.
+ */
 export function withoutWatch(applying: Applying): Application {
   const { application, now } = applying;
   if (watchedUntil(applying) === undefined) return application;
@@ -55,7 +58,7 @@ export function withoutWatch(applying: Applying): Application {
   return afterSteps(application, steps, now);
 }
 
-/** The steps of the services that this one cannot do without, also through others. */
+/** The steps of a service's required dependencies, direct or transitive. */
 export function requiredBy({ services }: Revision, steps: readonly Step[], name: string): Step[] {
   const needs = new Map(services.map((one) => [one.name, one.dependsOn]));
   const reached = new Set([name]);
@@ -64,7 +67,7 @@ export function requiredBy({ services }: Revision, steps: readonly Step[], name:
   return steps.filter((step) => step.kind === 'service' && step.name !== name && reached.has(step.name));
 }
 
-/** Whether the step may begin while a service that it depends on is still watched until then. */
+/** Whether the step may start while a dependency is being monitored until `until`. */
 export function mayOverlap(
   { state, application, revision, now }: Applying,
   step: Step,
@@ -80,11 +83,11 @@ export function mayOverlap(
   const images = imagesToRun({ ...lrp, imageDigest: revision.digests[lrp.guid] });
   const isNewImage = images.join() !== imagesToRun(before).join();
   if (isNewImage && allMounts(lrp).some(({ readOnly }) => readOnly !== true)) return false;
-  // The way back is in the record of its update, which is kept only for some minutes after its own watch.
+  // A rollback needs the update's record, which is only kept for a few minutes after its own monitoring period.
   return until - now <= Math.max(update.watchMs ?? 0, defaults.updateWatchMs);
 }
 
-/** Whether its update has failed, and the service was sent back to its old version. */
+/** Whether the step's update failed and was rolled back. */
 export const hasReturned = (applying: Applying, step: Step): boolean =>
   step.state === 'failed' && updateOf(applying, step)?.change?.back !== undefined;
 
@@ -94,7 +97,7 @@ export interface Recall {
   readonly cause: string;
 }
 
-/** The update of this step, if it relied on one that has failed since. An operator returns only what they name. */
+/** Returns the step's update if it depends on one that has since failed. A manual rollback does not cascade. */
 export function recallOf(applying: Applying, steps: readonly Step[], step: Step): Recall | undefined {
   const rollout = step.state === 'going' || step.state === 'done' ? updateOf(applying, step) : undefined;
   if (rollout === undefined || rollout.change?.from === rollout.change?.to) return undefined;

@@ -1,7 +1,6 @@
 /**
- * Who the caller is, and how a user on the local socket continues on another server. A ticket of the local socket is
- * valid on one server only. So a program such as the terminal UI gets a pass: a certificate with the same rights for
- * one day.
+ * Identifies the caller, and lets a user on the local socket fail over to another server. A socket ticket is only valid
+ * on one server, so a client such as the terminal UI gets a pass: a one-day certificate with the same permissions.
  */
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';

@@ -52,15 +52,18 @@ test.each([
     'It cannot rejoin automatically because its certificate was last renewed more than a year',
   ],
   [1, 'former', 'certificate.lockout', 'is no longer valid. It cannot rejoin automatically because the CAs'],
-])('an absent host that has renewed %d days ago, by the CA %s', async (days, authority, code, words) => {
-  const { issue, start, problems } = watching([]);
-  await issue('b', days, authority);
-  await start();
-  const expected = { code, subject: 'b', text: expect.stringContaining(words) };
-  expect(problems()).toMatchObject(code === undefined ? [] : [expected]);
-});
+])(
+  'checks an offline host that last renewed %d days ago with CA %s',
+  async (days, authority, code, words) => {
+    const { issue, start, problems } = watching([]);
+    await issue('b', days, authority);
+    await start();
+    const expected = { code, subject: 'b', text: expect.stringContaining(words) };
+    expect(problems()).toMatchObject(code === undefined ? [] : [expected]);
+  },
+);
 
-test('a host that renews right after its start is never blamed', async () => {
+test('does not report a host that renews right after starting', async () => {
   const { issue, start, problems, clock } = watching(['a']);
   await issue('a', 40);
   await start();
@@ -70,7 +73,7 @@ test('a host that renews right after its start is never blamed', async () => {
   expect(problems()).toEqual([]);
 });
 
-test('a host that does not renew is named, and only until it has', async () => {
+test('reports an overdue host until it renews', async () => {
   const { issue, start, problems, clock } = watching(['a']);
   await issue('a', 25);
   await start();
@@ -81,7 +84,7 @@ test('a host that does not renew is named, and only until it has', async () => {
   expect(problems()).toEqual([]);
 });
 
-test('a host that an older release has forgotten is no problem', async () => {
+test('does not report a host that an older release has forgotten', async () => {
   const { issueAsOlderRelease, start, problems } = watching([]);
   await issueAsOlderRelease('gone', 100);
   await start();
@@ -105,7 +108,7 @@ test.each([
   [{}, 4, 2, undefined],
   [{}, 4, 0.5, '--role operator --file FILE'],
   [{}, 4, -1, undefined],
-])('a user %j with access for %d days, of which %d are left', (more, life, left, hint) => {
+])('checks user %j with %d days of access and %d left', (more, life, left, hint) => {
   const times = { createdAt: (left - life) * day, expiresAt: left * day };
   const user = { name: 'ann', role: 'operator', console: false, ...times, ...more } as User;
   expect(userProblems(user, 0)).toMatchObject(hint ? [{ hint: expect.stringContaining(hint) }] : []);

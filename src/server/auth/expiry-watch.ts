@@ -1,4 +1,4 @@
-/** Reads when the certificates of hosts and users expire, because no server's copy of the state has that. */
+/** Polls the expiry dates of host and user certificates, which are not in the state replica. */
 
 import type { Listed } from '../../api/auth/returning.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
@@ -18,11 +18,11 @@ export interface ExpiryOptions extends Pick<ApiContext, 'bbs' | 'replica' | 'clo
   authorities(): { readonly endsAt: Millis; readonly hashes: readonly string[] } | undefined;
 }
 
-/** While something is due it reads more often, so that a renewal soon ends the problem. */
+/** Polls more often while a renewal is due, so that the problem clears soon afterwards. */
 export const expiryReadMs = { calm: 5 * 60_000, due: 15_000 };
 const readDeadlineMs = 10_000;
 
-/** A server without a cell counts as there. Other problems say when it is silent. */
+/** A server without a cell is treated as up. Other problems report when it is unresponsive. */
 const isThere = ({ cells, servers, roster }: ClusterState, name: CellId): boolean =>
   cells.has(name) || (servers.has(name) && !Object.hasOwn(roster?.value.cells ?? {}, name));
 
@@ -31,9 +31,11 @@ export class ExpiryWatch {
   #authorities: ReturnType<ExpiryOptions['authorities']>;
   #hosts: readonly Listed[] = [];
   #users: readonly User[] = [];
-  /** The serial numbers of hosts that were there with a late certificate, at the last read. */
+  /** Serial numbers of live hosts' certificates that were overdue at the last poll. */
   #late: ReadonlySet<string> = new Set();
-  /** Those that were so at the read before too. A host that has just started renews at this moment. */
+  /**
+   * Those that were also overdue at the poll before. This excludes a host that has just started and is still renewing.
+   */
   #unrenewed: ReadonlySet<string> = new Set();
 
   constructor(options: ExpiryOptions) {
@@ -56,7 +58,7 @@ export class ExpiryWatch {
     return [...this.#hosts.flatMap(ofHost), ...this.#users.flatMap((user) => userProblems(user, now))];
   }
 
-  /** Runs until the signal aborts. Without a majority the last answer stays. */
+  /** Runs until the signal aborts. Keeps the last result while there is no quorum. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, log, replica } = this.#options;
     const late = () => new SkepError('Timeout', 'etcd did not respond in time');
@@ -85,7 +87,7 @@ export class ExpiryWatch {
     await this.#noteMembers(signal);
   }
 
-  /** A cell that is present is a member, also if an older release has let it in, or somebody had forgotten it. */
+  /** Records every live cell as a member, even if it joined under an older release or was forgotten. */
   async #noteMembers(signal: AbortSignal): Promise<void> {
     const { bbs, replica } = this.#options;
     for (const { record, isMember } of this.#hosts) {

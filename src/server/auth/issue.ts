@@ -1,4 +1,4 @@
-/** Signs certificates, and makes the record of each. */
+/** Signs certificates and builds their records. */
 
 import type { IssuedHost } from '../../api/auth/auth-shapes.ts';
 import { type CertificateMaker, type Issued, validityFrom } from '../../base/certificates.ts';
@@ -21,7 +21,7 @@ export interface Wanted {
   readonly by: string;
 }
 
-/** Makes one certificate and its record. */
+/** Issues one certificate and builds its record. */
 export async function issueCertificate(
   { clock }: Pick<ApiContext, 'clock'>,
   maker: CertificateMaker,
@@ -91,7 +91,7 @@ export async function issueHost(
   };
 }
 
-/** The answer for a user: the certificate, the CAs to trust, the servers, and when it ends. */
+/** The response for a user: the certificate, the CAs to trust, the servers and the expiry time. */
 export function personal(
   authorities: CaSet,
   { certificate, record }: { readonly certificate: string; readonly record: CertificateRecord },
@@ -118,5 +118,5 @@ export function makerOf({ certificates }: ApiContext): CertificateMaker {
   });
 }
 
-/** Who asks, for a record: `uid 0 (unix socket)`. */
+/** The caller as shown in records, such as `uid 0 (unix socket)`. */
 export const byOf = (call: Call): string => call.actor;

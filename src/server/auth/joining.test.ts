@@ -43,7 +43,7 @@ async function joinAs(
   return { answer, key: made.key };
 }
 
-test('a cell joins and is known by its certificate from then on', async () => {
+test('a cell joins and is then identified by its certificate', async () => {
   const { answer, key } = await joinAs('cell-1', await tokenFor('cell'));
   expect(answer.store).toBeUndefined();
   const { identity } = certificateFacts(answer.certificate);
@@ -52,7 +52,7 @@ test('a cell joins and is known by its certificate from then on', async () => {
   expect(await refusal(cell.call('status', {}, limits))).toMatchObject({ code: 'Unauthorized' });
 });
 
-test('a server gets a certificate for the store too, and that is of another authority', async () => {
+test('a server also gets an etcd certificate, signed by a separate CA', async () => {
   const { answer } = await joinAs('server-1', await tokenFor('server'));
   expect(certificateFacts(answer.certificate).identity?.roles).toEqual(['server', 'cell']);
   const store = new X509Certificate(answer.store?.certificate ?? '');
@@ -61,7 +61,7 @@ test('a server gets a certificate for the store too, and that is of another auth
   expect(store.subjectAltName).toBe('IP Address:127.0.0.1, DNS:localhost');
 });
 
-test('a token is good for as many hosts as it says, also when they come at once', async () => {
+test("enforces a token's usage limit, even for concurrent joins", async () => {
   const token = await tokenFor('cell', 2);
   const names = ['many-1', 'many-2', 'many-3', 'many-4'];
   const outcomes = await Promise.allSettled(names.map((name) => joinAs(name, token)));
@@ -72,7 +72,7 @@ test('a token is good for as many hosts as it says, also when they come at once'
   });
 });
 
-test('who lost the answer asks again with the same key, which costs no use', async () => {
+test('retrying with the same key does not consume another use', async () => {
   const token = await tokenFor('cell');
   const { request } = await x509Maker.request('again');
   await joinAs('again', token, request);
@@ -81,7 +81,7 @@ test('who lost the answer asks again with the same key, which costs no use', asy
   expect(await refusal(joinAs('other', token))).toMatchObject({ code: 'Unauthenticated' });
 });
 
-test('a wrong, late, revoked or mistaken token is refused with the reason', async () => {
+test('rejects an invalid, expired, revoked or wrong-role token with the reason', async () => {
   const token = await tokenFor('cell', 9);
   expect(await refusal(joinAs('w-1', { ...token, secret: `${token.secret.slice(0, -1)}!` }))).toMatchObject({
     code: 'Unauthenticated',
@@ -101,7 +101,7 @@ test('a wrong, late, revoked or mistaken token is refused with the reason', asyn
   });
 });
 
-test('nobody takes the name of a host that is there; one that was revoked may come again', async () => {
+test("an existing host's name cannot be reused until its certificate is revoked", async () => {
   const token = await tokenFor('cell', 9);
   const { answer, key } = await joinAs('taken', token);
   expect(await refusal(joinAs('taken', token))).toMatchObject({
@@ -116,7 +116,7 @@ test('nobody takes the name of a host that is there; one that was revoked may co
   await joinAs('taken', token);
 });
 
-test('a host renews its certificate for a fresh key and stays who it is', async () => {
+test('a host renews its certificate with a new key and keeps its identity', async () => {
   const { answer, key } = await joinAs('renewing', await tokenFor('cell'));
   const before = certificateFacts(answer.certificate);
   const client = server.client({ current: () => ({ ca: answer.ca, certificate: answer.certificate, key }) });
@@ -131,7 +131,7 @@ test('a host renews its certificate for a fresh key and stays who it is', async 
   expect(after.serial).not.toBe(before.serial);
 });
 
-test('neither tokens nor the journal show a secret; every attempt is in it', async () => {
+test('logs every join attempt, and shows no secret in the token list or the event log', async () => {
   const token = await tokenFor('cell');
   await joinAs('told', token);
   await refusal(joinAs('mistaken', { ...token, role: 'server' }));
@@ -149,7 +149,7 @@ test('neither tokens nor the journal show a secret; every attempt is in it', asy
   ).toBe(true);
 });
 
-test('who fails too often has to wait', async () => {
+test('rate-limits repeated failed joins', async () => {
   const token = await tokenFor('cell');
   let last: unknown;
   for (let tries = 0; tries < 11; tries++) last = await refusal(joinAs('noisy', { ...token, secret: 'no' }));

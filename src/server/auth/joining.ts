@@ -1,6 +1,6 @@
 /**
- * The server's side of joining: gives a host certificates for a join token, and renews them later.
- * api/auth/joining.ts tells the protocol, and decides who gets what.
+ * The server side of joining: issues host certificates for a join token, and renews them later. See api/auth/joining.ts
+ * for the protocol and the admission rules.
  */
 
 import type { IssuedHost } from '../../api/auth/auth-shapes.ts';
@@ -64,7 +64,7 @@ async function letIn(context: ApiContext, body: JoinBody, call: Call): Promise<I
     const applicant = { name, role, keyHash, hasSecret: token !== undefined && hasSecret(token, secret) };
     return admit(applicant, { token, host: parseHost(hostRecord) }, clock.now());
   };
-  // Before it signs anything. The write below decides again, because the records may have changed meanwhile.
+  // Check before signing. The write below checks again, because the records may change in between.
   decide(records);
   const place = placeInMesh(context, body);
   const addresses = place ? [...new Set([place.address, ...body.addresses])] : body.addresses;
@@ -82,7 +82,7 @@ async function letIn(context: ApiContext, body: JoinBody, call: Call): Promise<I
   await write(context, call, place ? [...keys, meshTurn] : keys, (found) => {
     assertUnchanged(found[2], authorities);
     const used = decide(found);
-    // The certificates name the address.
+    // The address is already in the certificates, so it must not change.
     if (placeInMesh(context, body)?.address !== place?.address)
       throw new SkepError('Busy', 'this address was just assigned to another joining host');
     const inMesh = place ? [put(keyOf('meshHost', { name }), place)] : [];
@@ -101,7 +101,7 @@ async function letIn(context: ApiContext, body: JoinBody, call: Call): Promise<I
   return place ? { ...answer, mesh: meshListOf(context.replica.state) } : answer;
 }
 
-/** Also writes the refusal to the event log. If that fails, the refusal still counts. */
+/** Logs a rejected join, also to the event log. The join is rejected even if that write fails. */
 async function tellRefusal(
   context: ApiContext,
   call: Call,
@@ -140,7 +140,7 @@ const renewCertificate: Handler<'renewCertificate'> = async (context, { body }, 
   await write(context, call, keys, ([, revoked, current, ...others]) => {
     assertUnchanged(current, authorities);
     const now = clock.now();
-    // From the store itself, because this server's copy may not have the revocation yet.
+    // Read from the store, because this server's replica may not have the revocation yet.
     checkRenewal(name, decodeRecord('revoked', revoked), storeRequest !== undefined, now);
     const line = putEvent(context, call, { type: 'auth.certificate', subject: name, message });
     return {

@@ -29,7 +29,7 @@ interface Held {
 const clientOf = (held: Held): Client => server.client({ current: () => held });
 const serialOf = ({ certificate }: { certificate: string }): string => certificateFacts(certificate).serial;
 
-/** Joins as a server; with a key that is known, again. */
+/** Joins as a server, or rejoins if `key` is given. */
 async function joined(name: string, key?: string): Promise<Held> {
   const { token } = await admin.call(
     'createToken',
@@ -49,7 +49,7 @@ async function joined(name: string, key?: string): Promise<Held> {
 const leaving = (name: string) =>
   leavingOf({ bbs: server.bbs, clock: server.clock, log: silentLog }, name, { by: 'alice', signal });
 
-/** As the leader's keeper does it. */
+/** Commits the revocations as the leader does when it removes a server. */
 async function removed(name: string): Promise<readonly string[]> {
   const { compare, puts, serials } = await leaving(name);
   const [outcome] = await server.bbs.commit([{ compare, puts }], { signal });
@@ -75,7 +75,7 @@ const joinsStore = (held: Held) =>
     ),
   );
 
-test('a server that was removed speaks as a cell only, is told why, and what it holds for etcd is revoked', async () => {
+test('a removed server can only act as a cell, is told why, and has its etcd certificate revoked', async () => {
   const held = await joined('b');
   expect((await clientOf(held).call('whoAmI', {}, limits)).roles).toEqual(['server', 'cell']);
   expect(await removed('b')).toEqual([serialOf(held)]);
@@ -97,7 +97,7 @@ test('a server that was removed speaks as a cell only, is told why, and what it 
   expect(row?.revokedAt).toBeUndefined();
 });
 
-test('a host that stands down by itself loses what it had as a server; one that only renews does not', async () => {
+test("renewing as a cell revokes a host's server certificates, but renewing as a server does not", async () => {
   const first = await joined('d');
   const second = await renewed(first, true);
   expect(await joinsStore(first)).not.toMatchObject({ code: 'Unauthorized' });
@@ -122,7 +122,7 @@ test('a host that stands down by itself loses what it had as a server; one that 
   );
 });
 
-test('added again it is a server by its new certificates', async () => {
+test('a re-added host is a server only with its new certificates', async () => {
   const held = await joined('e');
   await removed('e');
   const again = await joined('e', held.key);
@@ -130,7 +130,7 @@ test('added again it is a server by its new certificates', async () => {
   expect(await joinsStore(held)).toMatchObject({ code: 'Unauthorized' });
 });
 
-test('what was revoked for good stays so, and whoever does it meanwhile has the last word', async () => {
+test('a full revocation wins over a concurrent or earlier server removal', async () => {
   const held = await joined('f');
   const plan = await leaving('f');
   await admin.call('revokeCertificates', { query: {}, params: { which: 'f' } }, limits);
@@ -144,7 +144,7 @@ test('what was revoked for good stays so, and whoever does it meanwhile has the 
   expect(await refusal(renewed(other, false))).toMatchObject({ code: 'Unauthenticated' });
 });
 
-test('a certificate that is made at this moment is not overlooked', async () => {
+test('does not miss a certificate that is issued concurrently', async () => {
   const held = await joined('h');
   const { compare, puts } = await leaving('h');
   const newer = await renewed(held, true);
@@ -153,7 +153,7 @@ test('a certificate that is made at this moment is not overlooked', async () => 
   expect(await joinsStore(newer)).toMatchObject({ code: 'Unauthorized' });
 });
 
-test('a record that cannot be read keeps nobody among the members', async () => {
+test('an unreadable record does not block removing a server', async () => {
   await joined('i');
   const key = `${certificatePrefix}SPOILED`;
   await server.bbs.commit([{ compare: [], puts: [{ key, value: '{' }] }], { signal });
@@ -161,7 +161,7 @@ test('a record that cannot be read keeps nobody among the members', async () => 
   expect(puts.map((one) => one.key)).toEqual([expect.stringMatching(`^${revokedKey('')}`)]);
 });
 
-test('it gets no certificate of a server by asking, but that of a cell, and a day later the old one is over', async () => {
+test('a removed server can only renew as a cell, and its old certificate ends a day later', async () => {
   const held = await joined('c');
   await removed('c');
   expect(await refusal(renewed(held, true))).toMatchObject({
@@ -169,7 +169,7 @@ test('it gets no certificate of a server by asking, but that of a cell, and a da
   });
   const cell = await renewed(held, false);
   expect(certificateFacts(cell.certificate).identity?.roles).toEqual(['cell']);
-  // The answer may have been lost: it asks again.
+  // Retry, as if the response had been lost.
   await renewed(held, false);
   await server.clock.advance(lifeMs.replaced);
   expect(await refusal(clientOf(held).call('confirmTrust', { body: { epoch: 0 } }, limits))).toMatchObject({

@@ -12,7 +12,7 @@ import type { ApiContext } from '../context.ts';
 import { decodeRecord, put } from '../write.ts';
 import { hostKey, read } from './records.ts';
 
-/** What one transaction writes together with the end of the removal. */
+/** Written in the same transaction that completes the removal. */
 export interface Leaving {
   readonly compare: readonly Comparison[];
   readonly puts: readonly Put[];
@@ -21,9 +21,9 @@ export interface Leaving {
 }
 
 /**
- * What to write so that no certificate of a removed server is valid for a server any more. Empty when there is none.
- * Throws `Unavailable` without a majority.
- * @param by who removed it
+ * Returns the writes that revoke a removed server's certificates for server use, if it has any. Throws `Unavailable`
+ * without a quorum.
+ * @param by who removed the server
  */
 export async function leavingOf(
   context: Pick<ApiContext, 'bbs' | 'clock' | 'log'>,
@@ -42,7 +42,7 @@ export async function leavingOf(
   return {
     compare: [
       { key: hostKey(server), revision: host?.revision ?? 0 },
-      // If somebody revokes them completely at this moment, that counts.
+      // A concurrent full revocation takes precedence.
       ...fresh.map(({ serial }) => ({ key: revokedKey(serial), revision: 0 })),
     ],
     puts: fresh.map((record) => leavingPut(record, { at: now, by, cellUntil: record.notAfter })),
@@ -51,8 +51,8 @@ export async function leavingOf(
 }
 
 /**
- * The host had a server's certificate and now asks for a cell's. The old one stays valid for a day, because the answer
- * may get lost. A certificate that was revoked completely stays revoked.
+ * For a former server that requests a cell certificate. The old one stays valid for a day in case the response is lost,
+ * unless it was fully revoked.
  * @param records the revocations of `held`, in the same order
  */
 export function replacedPuts(

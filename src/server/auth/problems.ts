@@ -1,4 +1,4 @@
-/** The cluster's own certificates that will expire: those of its CA, its hosts and its users. */
+/** Reports expiring CA, host and user certificates. */
 
 import {
   addAgain,
@@ -17,7 +17,7 @@ import type { Millis } from '../../model/ids.ts';
 function expiry(endsAt: Millis, lateMs: number, now: Millis) {
   if (endsAt - now >= lateMs) return undefined;
   const words = endsAt <= now ? 'has expired' : `expires in ${spanOf(endsAt - now)}`;
-  // The error comes while there is still time to act.
+  // Escalate to an error while there is still time to act.
   const severity = endsAt - now < lateMs / 4 ? 'error' : 'warning';
   return { words, severity, since: endsAt - lateMs } as const;
 }
@@ -31,7 +31,7 @@ export function caProblems(endsAt: Millis | undefined, now: Millis): FoundProble
   return [problem('certificate.authority', { ...found, short, text, ...advice(way) })];
 }
 
-/** For a host that runs, and has had time to renew. */
+/** For a running host that has had time to renew. */
 export function unrenewedProblems({ name, notAfter }: CertificateRecord, now: Millis): FoundProblem[] {
   const found = expiry(notAfter, certificateLateMs.host, now);
   if (found === undefined) return [];
@@ -41,7 +41,7 @@ export function unrenewedProblems({ name, notAfter }: CertificateRecord, now: Mi
   return [problem('certificate.host', { ...found, subject: name, short, text, hint })];
 }
 
-/** For a member that is away, and is no server. */
+/** For a member that is down and is not a server. */
 export function absenceProblems(listed: Listed, trust: TrustNow, now: Millis): FoundProblem[] {
   const { record } = listed;
   const { name, notAfter } = record;
@@ -77,7 +77,7 @@ export function absenceProblems(listed: Listed, trust: TrustNow, now: Millis): F
     : [problem('certificate.away', { ...draft, short: away })];
 }
 
-/** Access for a short time is announced in its last quarter. */
+/** For short-lived access, warns in the last quarter of its lifetime. */
 export function userProblems(user: User, now: Millis): FoundProblem[] {
   const { name, createdAt, expiresAt, application } = user;
   const lateMs = Math.min(certificateLateMs.user, (expiresAt - createdAt) / 4);

@@ -1,4 +1,4 @@
-/** The records about access. They are always read from the store itself, never from the server's copy. */
+/** Authentication records. They are always read from the store, never from the replica. */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
 import {
@@ -27,9 +27,7 @@ export const memberKey = (name: string): string => `${memberPrefix}${name}`;
 export const tokenKey = (id: string): string => `${tokenPrefix}${id}`;
 export const userKey = (name: string): string => `${userPrefix}${name}`;
 
-/**
- * Undefined when there is no record. Throws `Internal` when it cannot be read. The error does not contain its content.
- */
+/** Returns undefined if there is no record. Throws `Internal` if it is unreadable, without including its content. */
 export function read<S extends z.ZodType>(
   schema: S,
   record: StoredRecord | undefined,
@@ -74,7 +72,7 @@ export async function listRecords<S extends z.ZodType>(
   return records.flatMap((record) => read(schema, record) ?? []);
 }
 
-/** The CAs with their keys. They are read for each signature and never kept. */
+/** Reads the CAs with their keys. They are read for each signature and never cached. */
 export async function readCaSet({ bbs }: Pick<ApiContext, 'bbs'>, signal: AbortSignal): Promise<CaSet> {
   const { records } = await bbs.read([caSetKey], { signal });
   const found = read(caSetSchema, records[0]);
@@ -102,7 +100,7 @@ export function assertUnchanged(record: StoredRecord | undefined, { trust }: CaS
 export const allCertificates = (context: Pick<ApiContext, 'bbs'>, signal: AbortSignal) =>
   listRecords(context, certificatePrefix, certificateSchema, signal);
 
-/** With the newest certificate of each host, however long ago it has expired. */
+/** Includes each host's newest certificate, however long ago it expired. */
 export async function listedCertificates(
   context: Pick<ApiContext, 'bbs'>,
   signal: AbortSignal,

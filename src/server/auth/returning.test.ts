@@ -49,7 +49,7 @@ async function comeBack(host: Host, key = host.current().key) {
 const why = async (host: Host): Promise<string> => (await refusal(comeBack(host))).message;
 const listAsLost = () => store(putJson(rosterKey, { v: 1, cells: { b: { zone: 'z', lostAt: 1 } } }));
 
-test('a member returns, also when it has lost the answer, and can renew again', async () => {
+test('a member rejoins, even after a lost response, and can renew again', async () => {
   const host = await member(364);
   await comeBack(host);
   const { certificate } = await comeBack(host);
@@ -59,7 +59,7 @@ test('a member returns, also when it has lost the answer, and can renew again', 
   expect(await why(host)).toContain('does not recognise its key');
 });
 
-test('an expired certificate is good for nothing else', async () => {
+test('an expired certificate can only be used to rejoin', async () => {
   const host = await member(40, ['server', 'cell']);
   const { key, request } = await x509Maker.request('b');
   const client = server.client(host);
@@ -72,18 +72,18 @@ test('an expired certificate is good for nothing else', async () => {
   expect(await refusal(comeBack(host, key))).toMatchObject({ code: 'InvalidRequest', field: 'request' });
 });
 
-test('a user does not return, and learns the command that helps', async () => {
+test('a user cannot rejoin, and gets a hint', async () => {
   const user = await member(100, ['admin']);
   expect(await why(user)).toContain('only a host');
   expect((await refusal(server.client(user).call('status', {}, limits))).hint).toContain('skep host add');
 });
 
-test('the right name with another key does not return', async () => {
+test('rejects the right name with a different key', async () => {
   await member();
   expect(await why(await expired())).toContain('does not recognise its key');
 });
 
-test('the right ends after a year', async () => {
+test('a host cannot rejoin after a year', async () => {
   expect(await why(await member(366))).toContain('more than a year');
 });
 
@@ -101,7 +101,7 @@ test('a revocation lasts after its record is deleted', async () => {
   expect(await why(host)).toContain('does not recognise its key');
 });
 
-test('a host is listed and can be revoked after the record of its certificate is deleted', async () => {
+test('a host is listed and can be revoked after its certificate record is deleted', async () => {
   const host = await expired();
   await store(putJson(hostKey('b'), host.record));
   await listAsLost();
@@ -112,14 +112,14 @@ test('a host is listed and can be revoked after the record of its certificate is
   expect(await why(host)).toContain('does not recognise its key');
 });
 
-test('a cell that was forgotten does not return', async () => {
+test('a forgotten cell cannot rejoin', async () => {
   const host = await member();
   await listAsLost();
   await admin.call('forgetCell', { params: { id: 'b' as CellId } }, limits);
   expect(await why(host)).toContain('no longer a cluster member');
 });
 
-test('a host of an older release returns only if the cluster still lists it', async () => {
+test('a host from an older release can rejoin only if the cluster still lists it', async () => {
   const host = await expired();
   await store(putJson(hostKey('b'), host.record));
   expect(await why(host)).toContain('no longer a cluster member');
@@ -127,7 +127,7 @@ test('a host of an older release returns only if the cluster still lists it', as
   await comeBack(host);
 });
 
-test('a host of an older release keeps its right once this release has seen it', async () => {
+test('a host from an older release can rejoin once this release has seen it', async () => {
   const host = await expired();
   const presence = presenceKey('b' as CellId);
   await store(putJson(hostKey('b'), host.record), putJson(presence, buildCell('b')));
@@ -143,7 +143,7 @@ test('a host of an older release keeps its right once this release has seen it',
   await comeBack(host);
 });
 
-test('a new CA ends the right when the old one becomes invalid', async () => {
+test('a host cannot rejoin once its CA is retired', async () => {
   const [host, fresh] = [await member(), await testCaSet(server.clusterId, server.clock.now())];
   const { cluster, store: forEtcd } = server.authorities;
   await store(putJson(caSetKey, fresh));
@@ -152,7 +152,7 @@ test('a new CA ends the right when the old one becomes invalid', async () => {
   await comeBack(host);
 });
 
-test('a restore ends the right until the next renewal', async () => {
+test('a host cannot rejoin unless it has renewed since the last restore', async () => {
   const at = server.clock.now() - 50 * day;
   await store(
     putJson(keyOf('restored', {}), { v: 1, from: 'backup', at, asOf: 1, revision: 1, keepUntil: 1 }),
@@ -161,7 +161,7 @@ test('a restore ends the right until the next renewal', async () => {
   await comeBack(await member(40));
 });
 
-test('a server does not return this way, and a former one only as a cell', async () => {
+test('a server cannot rejoin this way, and a former server rejoins only as a cell', async () => {
   const host = await member(40, ['server', 'cell']);
   const record = { v: 1, server: 'b', apiAddress: '127.0.0.1:1', memberId: 'm', version: '1', startedAt: 1 };
   await store(putJson(serverKey('b'), record));

@@ -1,4 +1,4 @@
-/** The server's side of the return of a host whose certificate has expired. api/auth/returning.ts decides. */
+/** The server side of rejoining with an expired certificate. The rules are in api/auth/returning.ts. */
 
 import { FailedJoins, rolesFor } from '../../api/auth/joining.ts';
 import { checkReturn } from '../../api/auth/returning.ts';
@@ -13,14 +13,14 @@ import { issueHost, makerOf } from './issue.ts';
 import { assertUnchanged, hostKey, memberKey, parseHost, readCaSet, recordPuts } from './records.ts';
 import { pinOf } from './rotation.ts';
 
-/** Whether `skep hosts` lists it. That proves a member whose records an older release has written. */
+/** Whether `skep hosts` lists the host. This proves membership if an older release wrote its records. */
 export const isKnownHost = ({ cells, servers, roster, cellSpecs }: ClusterState, name: CellId): boolean =>
   cells.has(name) ||
   servers.has(name) ||
   Object.hasOwn(roster?.value.cells ?? {}, name) ||
   cellSpecs.has(name);
 
-/** They are counted apart from joins, so that hosts which cannot return do not keep others from joining. */
+/** Counted separately from failed joins, so that hosts that cannot rejoin do not block new ones. */
 const failedReturns = new WeakMap<object, FailedJoins>();
 
 const returnHost: Handler<'returnHost'> = async (context, { body }, call) => {
@@ -47,7 +47,7 @@ async function letReturn(
 ) {
   const { name } = asked;
   const maker = makerOf(context);
-  // The store keeps listing this key, so a host that has lost the answer can ask again.
+  // The stored key stays the same, so a host can retry after a lost response.
   if ((await maker.keyHash(asked.request)) !== keyHash) {
     throw new SkepError('InvalidRequest', 'the request must use the same key as the expired certificate', {
       field: 'request',
@@ -66,7 +66,7 @@ async function letReturn(
     const trust = { authorities: valid, restoredAt: decodeRecord('restored', restored)?.at };
     checkReturn({ name, keyHash, isServer: server !== undefined }, listed, trust, context.clock.now());
   };
-  // Before it signs anything. The write decides again, because the records may have changed meanwhile.
+  // Check before signing. The write checks again, because the records may change in between.
   decide((await context.bbs.read(keys, { signal: call.signal })).records);
   const wanted = { ...asked, roles: rolesFor.cell, storeRequest: undefined, by: call.actor };
   const { answer, record } = await issueHost(context, maker, authorities, wanted);

@@ -1,6 +1,4 @@
-/**
- * Lists and revokes certificates. Every server follows the revocations and ends the connections of these certificates.
- */
+/** Lists and revokes certificates. Every server watches for revocations and closes the affected connections. */
 import { SkepError } from '../../base/core/errors.ts';
 import { type CaSet, type CertificateRecord, remainingAccess, userSchema } from '../../model/auth.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -26,7 +24,7 @@ const isHost = ({ roles }: CertificateRecord): boolean => roles.includes('cell')
 export const isOfUser = (record: CertificateRecord, name: string): boolean =>
   record.name === name && !isHost(record);
 
-/** The certificates of users, also their passes (enter.ts). */
+/** User certificates, including temporary passes (enter.ts). */
 export const userCertificatesOf = (records: readonly CertificateRecord[]): readonly CertificateRecord[] =>
   records.filter((record) => !isHost(record));
 
@@ -128,7 +126,7 @@ const revokeCertificates: Handler<'revokeCertificates'> = async (
     const message = `revoked ${serials.length === 1 ? 'certificate' : 'certificates'} ${serials.join(', ')} of ${first.name}`;
     const line = putEvent(context, call, { type: 'auth.certificate', subject: first.name, message });
     const endsHost = newest !== undefined && serials.includes(newest);
-    // A revocation is deleted together with this record, which may be gone already.
+    // Rewrite the certificate record, which may already be gone, because a revocation is only cleaned up along with it.
     const expired = found.filter(({ notAfter }) => notAfter < context.clock.now());
     const kept = expired.map((one) => putJson(certificateKey(one.serial), one));
     return {
@@ -143,8 +141,8 @@ const revokeCertificates: Handler<'revokeCertificates'> = async (
 };
 
 /**
- * Removes a server from the store first, because etcd checks certificates only when somebody connects. Throws as `skep
- * server remove` does. Then nothing is revoked.
+ * Removes a server from etcd first, because etcd only checks certificates on connect. Throws like `skep server remove`,
+ * in which case nothing is revoked.
  */
 async function removeFromEtcd(
   context: ApiContext,

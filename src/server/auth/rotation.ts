@@ -1,6 +1,6 @@
 /**
- * The routes that replace the CAs of the cluster. An admin starts the change, and any server continues it. Each
- * step is one transaction that compares the records, so no step happens twice.
+ * Handlers for CA rotation. An admin starts it, and any server can advance it. Each step is one conditional
+ * transaction, so no step runs twice.
  */
 import { validityFrom } from '../../base/certificates.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -54,7 +54,7 @@ const stepPuts = ({ authorities, trust }: TrustStep) => [
   put(trustKey, trust),
 ];
 
-/** The hosts that take part: all servers, and all hosts that are present or have confirmed something. */
+/** The participating hosts: all servers, live cells, and hosts that have confirmed an epoch. */
 export async function trustHosts(
   { bbs }: Pick<ApiContext, 'bbs'>,
   state: ClusterState,
@@ -153,9 +153,7 @@ const getRotation: Handler<'getRotation'> = async (context, _input, call) => {
   };
 };
 
-/**
- * Users whose newest certificate comes from the other CA. Their contexts were not used since the change began.
- */
+/** Users whose newest certificate is from the other CA. They have not used their context since the rotation started. */
 async function usersOfOther(context: ApiContext, pin: string, signal: AbortSignal): Promise<string[]> {
   const now = context.clock.now();
   const { revoked } = await currentState(context, signal);

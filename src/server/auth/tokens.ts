@@ -1,4 +1,4 @@
-/** Makes, lists and revokes join tokens. Only the first answer contains the secret. The store keeps its hash. */
+/** Creates, lists and revokes join tokens. The secret is only returned at creation, and the store keeps its hash. */
 
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { formatToken, newTokenId, newTokenSecret } from '../../api/auth/joining.ts';

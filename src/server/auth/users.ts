@@ -1,6 +1,6 @@
 /**
- * Adds, lists and revokes users, and renews their certificates. The key of a user is made on the user's machine and
- * never leaves it.
+ * Adds, lists and revokes users, and renews their certificates. A user's key is generated on their machine and never
+ * leaves it.
  */
 
 import { SkepError } from '../../base/core/errors.ts';
@@ -71,7 +71,8 @@ const addUser: Handler<'addUser'> = async (context, { body }, call) => {
   };
   const old = await allCertificates(context, call.signal);
   const message = `added user ${name}: ${roles.join('+')}${application === undefined ? '' : ` of ${application}`}, certificate ${record.serial}`;
-  // With a record of grants the application is known, so no shorter name takes its secrets.
+  // A grants record reserves the application's name, so that an application with a shorter name cannot claim its
+  // secrets.
   const grantsKeys = application === undefined ? [] : [keyOf('grants', { application })];
   const noGrants = (key: string) =>
     put(key, grantsSchema.parse({ v: 1, application, at: now, by: call.actor }));
@@ -137,8 +138,8 @@ const revokeUser: Handler<'revokeUser'> = async (context, { params: { name } }, 
 };
 
 /**
- * Renews the certificate of a user, with the same name and rights. The CLI asks for this after two thirds of its life, and
- * when the CAs change. Access that was given for a limited time does not get longer.
+ * Renews a user's certificate with the same name and permissions. The CLI requests this after two thirds of its
+ * lifetime, and when the CAs change. Time-limited access is not extended.
  */
 const renewUser: Handler<'renewUser'> = async (context, { body }, call) => {
   const { caller } = call;
@@ -189,7 +190,7 @@ const renewUser: Handler<'renewUser'> = async (context, { body }, call) => {
   );
 };
 
-/** The record of the user. Hosts have none, and neither do passes (enter.ts). */
+/** Returns the user's record, or throws. Hosts and temporary passes (enter.ts) have none. */
 function checked([userRecord, revoked]: readonly (StoredRecord | undefined)[], name: string) {
   const user = parseUser(userRecord);
   if (user !== undefined && revoked === undefined) return user;

@@ -1,4 +1,4 @@
-/** The leader's loop for watched images: it asks the registries through one cell, and begins the allowed updates. */
+/** The leader loop for watched images. Polls registries through a cell and starts automatic updates. */
 
 import type { ImageNews } from '../../api/images/image-shapes.ts';
 import { messageOf } from '../../base/core/errors.ts';
@@ -31,7 +31,7 @@ import { write } from '../write.ts';
 import { changeWatch, type Watched, watchedIn } from './records.ts';
 import { beginDueUpdate } from './update.ts';
 
-/** For all mirrors and all pages of a long list of tags. */
+/** Long enough for all mirrors and every page of a long tag list. */
 const answerDeadlineMs = 120_000;
 
 export const imageWatcher = leaderLoop({
@@ -48,7 +48,7 @@ export const imageWatcher = leaderLoop({
       const { state } = context.replica;
       const byRegistry = Map.groupBy(watchedIn(state), ({ lrp }) => registryHostOf(lrp.image));
       const asking = [...byRegistry.values()].map((watched) => askRegistry(context, watched, call));
-      // After an error the next pass must not ask beside this one.
+      // Wait for every query before throwing, so the next pass cannot overlap this one.
       await Promise.allSettled(asking);
       await Promise.all(asking);
       await beginDueUpdate(context, call);
@@ -71,7 +71,7 @@ async function followLrps(context: ApiContext, call: Call): Promise<void> {
   }
 }
 
-/** One image after the other, and each only once. A `Retry-After` stops all questions to the registry. */
+/** Polls each image once, in sequence. A `Retry-After` pauses all requests to the registry. */
 async function askRegistry(context: ApiContext, watched: readonly Watched[], call: Call): Promise<void> {
   const { clock, replica } = context;
   if (watched.some(({ watch }) => isPaused(watch, clock.now()))) return;
@@ -108,7 +108,7 @@ async function findOrigin(
   signal: AbortSignal,
 ): Promise<{ isOwn: boolean; silent?: string[] }> {
   if ((await pushedId(context, lrp.image, signal, lrp.domain)) !== undefined) return { isOwn: true };
-  // Only a registry gives a digest.
+  // The image was not pushed, so a digest must have come from a registry.
   if (lrp.imageDigest !== undefined) return { isOwn: false };
 
   const questions = toEach(askable(context, context.replica.state), { image: lrp.image });
@@ -117,7 +117,7 @@ async function findOrigin(
   return { isOwn: isOnlyOnHosts(held), silent: silent.map(({ cellId }) => cellId) };
 }
 
-/** Undefined: no cell is connected yet. Other problems report a cluster without cells. */
+/** Returns undefined if no cell is connected yet, which other problems already report. */
 async function ask(
   context: ApiContext,
   state: ClusterState,
@@ -130,7 +130,7 @@ async function ask(
   const wantsMajor = group.some((one) => one.lrp.watchImage?.autoUpdate !== undefined);
   const running = group.flatMap((one) => {
     const [digest, { newer, image }] = [runningDigest(one.watch), one.watch];
-    // Beside a later tag, it does not matter what the old one means now.
+    // Once a later tag is known, the old tag's current digest is irrelevant.
     if (digest === undefined || (newer !== undefined && newer.image !== image)) return [];
     return { digest, differsFrom: newer?.digest };
   });
@@ -145,7 +145,7 @@ async function ask(
   }
 }
 
-/** A cell that has pulled the image reaches its registry. After a failure any cell may try. */
+/** Prefers a cell that pulled the image, since it can reach the registry. After a failure, picks any cell. */
 function cellFor(context: ApiContext, state: ClusterState, lrp: DesiredLrp, hasFailed: boolean) {
   const cells = askable(context, state).filter((id) =>
     cellKnows(state.cells.get(id)?.value, capabilities.imageWatch),

@@ -14,7 +14,7 @@ export interface Watched {
   readonly watch: ImageWatch;
 }
 
-/** The watched LRPs whose record is about the image that they are to run, by name. */
+/** Returns the watched LRPs whose record matches their desired image, sorted by name. */
 export function watchedIn(state: ClusterState): Watched[] {
   return [...state.watchedLrps].sort().flatMap((guid) => {
     const lrp = state.desired.get(guid)?.value;

@@ -1,4 +1,4 @@
-/** Begins the update to a newer image, through the same function as `skep update`. */
+/** Starts the update to a newer image, using the same function as `skep update`. */
 
 import { type UpdateRequest, updateRequestSchema } from '../../api/updates/update-shapes.ts';
 import { isAsleep } from '../../api/workloads/autoscale-text.ts';
@@ -50,7 +50,9 @@ function isDue(state: ClusterState, { lrp, setting, watch }: Watched, now: Milli
   return (whyNoUpdate(state, lrp, watch) ?? whyNotNow(state, lrp)) === undefined;
 }
 
-/** Only a healthy service shows whether a new image is bad, and an update must not disturb a job on its data. */
+/**
+ * Only a healthy service can reveal that a new image is bad, and an update must not interrupt a job that uses its data.
+ */
 export function whyNotNow(state: ClusterState, lrp: DesiredLrp): string | undefined {
   const application = state.applications.get(lrp.domain)?.value;
   if (activeRollout(state, lrp.guid) !== undefined || (application !== undefined && isApplying(application)))
@@ -71,7 +73,7 @@ export function whyNotNow(state: ClusterState, lrp: DesiredLrp): string | undefi
   return undefined;
 }
 
-/** False: it must wait after all, or it is refused and the record says why. */
+/** Returns false if the update must wait, or was rejected with the reason stored in the record. */
 async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): Promise<boolean> {
   const { newer } = watch;
   if (newer === undefined) return false;
@@ -96,9 +98,9 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
       return await refuse(`its test deployment failed (skep rehearsal show ${name}): ${text}`);
   }
   const request = { ...(await policyOf(context, lrp, call.signal)), change: { image: newer.image } };
-  // A job may have begun while the cells were asked.
+  // A job may have started while the cells were being queried.
   if (whyNotNow(context.replica.state, lrp) !== undefined) return false;
-  // This comes first, so that no `skep up` can meet the new image without it.
+  // Record the replaced image first, so `skep up` never sees the new image without this entry.
   await change((old) => ({ ...old, replaced: withOne(old.replaced, lrp.image) }));
   try {
     const about = { imageDigest: newer.digest, ifDefinition: lrp.generation, message: automaticUpdate };
@@ -113,13 +115,13 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
   return true;
 }
 
-/** The first entry stays, because that is the name in a file which nobody has edited. */
+/** Always keeps the first entry, which is the name in an unedited Compose file. */
 function withOne(list: readonly string[], entry: string): string[] {
   const all = [...new Set([...list, entry])];
   return all.length > keptMax ? all.toSpliced(1, 1) : all;
 }
 
-/** A service of a Compose file is updated as its file says. Nobody is there to judge a canary. */
+/** Uses the update policy from the Compose file, minus the canary, which no one is there to approve. */
 async function policyOf(
   context: ApiContext,
   { guid, domain }: DesiredLrp,

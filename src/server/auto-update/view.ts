@@ -1,4 +1,4 @@
-/** What users hear about watched images: the list, and the problems. */
+/** The list of watched images and their problems. */
 
 import type { WatchedImage } from '../../api/images/image-list-routes.ts';
 import { hoursText } from '../../api/images/watch-text.ts';
@@ -15,17 +15,17 @@ import { type Watched, watchedIn } from './records.ts';
 import { whyNotNow } from './update.ts';
 
 const hourMs = 3_600_000;
-/** A registry that has answered before may be away for so long without a problem. */
+/** How long a previously reachable registry may be down before it is reported. */
 export const patienceMs = 12 * hourMs;
-/** For so long a rollback is a warning. Then it is a notice. */
+/** How long a rollback stays a warning before it becomes a notice. */
 export const rollbackNewsMs = 24 * hourMs;
-/** By then an allowed update has missed its hours. */
+/** After this long, an automatic update has missed its window. */
 export const overdueMs = 48 * hourMs;
 
 const newName = ({ lrp, watch }: Watched): string =>
   watch.newer?.image === lrp.image ? `a new version of ${lrp.image}` : `${watch.newer?.image}`;
 
-/** Why the newer image does not run yet. `isPlanned`: Skep will update without the user. */
+/** Explains why the newer image is not running yet. `isPlanned` is true if Skep will update automatically. */
 function outlookOf(state: ClusterState, { lrp, setting, watch }: Watched) {
   if (setting.autoUpdate === undefined) return { text: '', isPlanned: false };
   const never = whyNoUpdate(state, lrp, watch);
@@ -72,7 +72,7 @@ function newerProblem(state: ClusterState, watched: Watched, now: Millis): Found
   const tried = triedIn(state, lrp, watch);
   if (tried?.failed !== undefined && now - tried.failed.at < rollbackNewsMs) {
     const data = dataText(state, lrp, tried);
-    // The reason comes last, because a channel may cut a long text.
+    // The reason comes last, because alert channels may truncate long text.
     const text = `${guid}: ${newName(watched)} failed. Skep rolled back and will not retry this image${data.text}. Reason: ${tried.failed.text}`;
     const short = `image update for ${guid} failed`;
     return [problem('image.rollback', { ...about, ...data, since: tried.failed.at, short, text })];

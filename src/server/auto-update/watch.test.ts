@@ -39,7 +39,7 @@ const problems = (world: ApplicationWorld, laterMs = 0): string[] =>
 const incidents = (world: ApplicationWorld, laterMs = 0) =>
   lookAt(world.state, world.server.clock.now() + laterMs).incidents;
 
-test('to begin or stop watching replaces no instance, and a newer version is only a notice', async () => {
+test('toggling the watch replaces no instances, and a newer version is only a notice', async () => {
   const world = await running();
   publish(world);
   const plan = await world.plan(shopOf({}));
@@ -58,7 +58,7 @@ test('to begin or stop watching replaces no instance, and a newer version is onl
   expect([world.started, world.state.imageWatches.size, problems(world)]).toEqual([['db/0 1'], 0, []]);
 });
 
-test('it updates only within the hours, and no `skep up` of the old file takes that back', async () => {
+test('updates only within the window, and `skep up` with the old file does not revert it', async () => {
   const world = await running();
   const now = world.server.clock.now();
   const timeZone = 'Asia/Kolkata';
@@ -92,7 +92,7 @@ test('it updates only within the hours, and no `skep up` of the old file takes t
   expect(world.state.imageWatches.size).toBe(0);
 });
 
-test('a bad version is rolled back, is reported with its data, and is never tried again', async () => {
+test('rolls back a bad version, warns about its data and never retries it', async () => {
   const world = await running(always, { mounts: [data] });
   world.badImages.add('db:17.4');
   publish(world);
@@ -113,7 +113,7 @@ test('a bad version is rolled back, is reported with its data, and is never trie
   expect([world.lrp('db')?.image, problems(world)]).toEqual(['db:17.5', []]);
 });
 
-test('an image that cannot be pulled stops nothing, and its alert casts no doubt on the data', async () => {
+test('a failed pull stops nothing, and its alert says that no data was changed', async () => {
   const world = await running(always, { mounts: [data] });
   world.pullFailure = 'no matching manifest';
   publish(world);
@@ -124,7 +124,7 @@ test('an image that cannot be pulled stops nothing, and its alert casts no doubt
   ]);
 });
 
-test('a rollback is one alert, which says that the data did not return', async () => {
+test('a rollback raises one alert, which says that the data was not rolled back', async () => {
   const world = await running(always, { mounts: [data] });
   world.badImages.add('db:17.4');
   publish(world);
@@ -149,7 +149,7 @@ test('a rollback is one alert, which says that the data did not return', async (
   expect(incidents(world).map(({ code }) => code)).toContain('update.failed');
 });
 
-test('each newer image is one alert without an end, however long ago it was found', async () => {
+test('each newer image raises a single one-off alert, regardless of its age', async () => {
   const world = await running({ everyMs: minute });
   publish(world);
   await world.pass(2 * minute);
@@ -161,7 +161,7 @@ test('each newer image is one alert without an end, however long ago it was foun
   expect(incidents(world).filter(({ key }) => key !== first[0]?.key)).toHaveLength(1);
 });
 
-test('it does not update a service that has data in a VOLUME of its image', async () => {
+test('does not update a service with data in an image VOLUME', async () => {
   const world = await running(always);
   world.imageVolumes.set(`db:17.2@${digest('a')}`, ['/var/lib/db']);
   publish(world);
@@ -184,7 +184,7 @@ test.each([
   expect(problems(world)).toEqual(refusal ? [expect.stringContaining(refusal)] : []);
 });
 
-test('one question serves all LRPs of an image, and Retry-After holds for the registry and the next leader', async () => {
+test('LRPs with the same image share a query, and Retry-After applies registry-wide and across leaders', async () => {
   const world = await running({ everyMs: minute });
   for (const [guid, image] of Object.entries({ twin: 'docker.io/library/db:17.2', web: 'web:1' }))
     await world.call('desireLrp', { body: { guid, image, watchImage: { everyMs: minute } } });
@@ -205,7 +205,7 @@ test('one question serves all LRPs of an image, and Retry-After holds for the re
   ]);
 });
 
-test('a pause that began while the clock was a year ahead does not stop the questions', async () => {
+test('keeps polling after a pause recorded while the clock was a year ahead', async () => {
   const world = await running({ everyMs: minute });
   const yearMs = 365 * 1_440 * minute;
   world.registry.set('db:17.2', { failure: 'too many requests', retryAfterMs: 5 * minute });
@@ -217,7 +217,7 @@ test('a pause that began while the clock was a year ahead does not stop the ques
   expect(problems(world)).toEqual([expect.stringMatching(/^image.newer /)]);
 });
 
-test('an image that cannot be watched is a problem at once, and an unknown time zone is refused', async () => {
+test('reports an unwatchable image immediately and rejects an unknown time zone', async () => {
   const world = await running({}, { image: `db@${digest('a')}` });
   expect([problems(world), world.newsQuestions]).toEqual([
     [expect.stringContaining('pinned to a digest')],
@@ -226,7 +226,7 @@ test('an image that cannot be watched is a problem at once, and an unknown time 
   await expect(world.plan(shopOf({ ...always, timeZone: 'Mars/Base' }))).rejects.toThrow(/invalid time zone/);
 });
 
-test('it waits for a job inside an instance, which the update would end', async () => {
+test('waits for a job running inside an instance, which the update would kill', async () => {
   const world = await running(always);
   const params = { name: 'dump' };
   const job = { kind: 'in' as const, service: 'shop_db', args: ['dump'] };
@@ -243,7 +243,7 @@ test('it waits for a job inside an instance, which the update would end', async 
   expect(world.lrp('db')?.image).toBe('db:17.4');
 });
 
-test('no registry hears the name of an image that was only loaded on the hosts', async () => {
+test('never queries a registry for an image that was only loaded on hosts', async () => {
   const world = await ApplicationWorld.begin();
   await world.up(shopOf());
   await world.up(shopOf({}));

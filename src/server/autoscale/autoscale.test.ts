@@ -1,4 +1,4 @@
-/** Autoscaling as operators meet it, with a leader whose clock and metrics the test makes. */
+/** Tests autoscaling through the CLI, with a leader that uses a fake clock and metrics. */
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { buildActual, builtAt } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -64,7 +64,7 @@ async function asleep() {
   return leader;
 }
 
-test('it says that it sleeps, and a request wakes it before the next look', async () => {
+test('reports a service as scaled to zero, and wakes it on a request before the next sample', async () => {
   const { report, after } = await asleep();
   expect((await skep('ps')).out).toContain('scaled to zero until the next request');
   expect((await skep('why web')).out).toContain('request to shop.test starts the service');
@@ -73,7 +73,7 @@ test('it says that it sleeps, and a request wakes it before the next look', asyn
   expect((await skep('events')).out).toContain('scaled up from zero by a request to shop.test');
 });
 
-test('a request between two looks keeps it awake, and so does a proxy that tells nothing', async () => {
+test('a request between samples or an unresponsive proxy prevents scaling to zero', async () => {
   const { report, after } = await lead('--autoscale 0..1 --sleep-after 10s');
   await after(7);
   report('e1', 1);
@@ -86,7 +86,7 @@ test('a request between two looks keeps it awake, and so does a proxy that tells
 test.each([
   ['stop web -d', 'skep start web'],
   ['update web -n 0 -d -y', 'skep scale web 1'],
-])('no request wakes it after skep %s', async (line, hint) => {
+])('a request does not wake the service after skep %s', async (line, hint) => {
   const { report, after } = await asleep();
   expect((await skep(line)).err).toContain(hint);
   report('e1', 5);
@@ -108,7 +108,7 @@ test.each([
   },
 );
 
-test('the requests of all edge hosts add up, and only the leader acts', async () => {
+test('sums the requests of all edge hosts, and scales only on the leader', async () => {
   const { clock, report, after } = await lead('--autoscale 1..9 --requests 10');
   for (const host of ['e1', 'e2']) report(host, 20);
   await elect('host-c');
@@ -117,7 +117,7 @@ test('the requests of all edge hosts add up, and only the leader acts', async ()
   expect(await after(10)).toBe(4);
 });
 
-test('the CPU of a start adds no instance, and a silent cell stops none', async () => {
+test('startup CPU does not scale up, and a disconnected cell prevents scaling down', async () => {
   const { cell, after } = await lead('--autoscale 1..9 --cpu-percent 50 --down-after 10s');
   cell.cpuPercent = 100;
   expect([await after(25), await after(20)]).toEqual([1, 2]);
@@ -128,7 +128,7 @@ test('the CPU of a start adds no instance, and a silent cell stops none', async 
   expect(await after(20)).toBe(1);
 });
 
-test('an update changes only the named part of the policy, which older releases leave alone', async () => {
+test('an update changes only the given policy fields, in a record that older releases leave alone', async () => {
   await skep('run web app -d --autoscale 2..9 --requests 10 --down-after 1m');
   await skep('update web -d -y --no-requests --cpu-percent 70%');
   expect(web()?.autoscale).toEqual({
@@ -142,9 +142,9 @@ test('an update changes only the named part of the policy, which older releases 
   expect(JSON.parse(records[0]?.value ?? '')).toMatchObject({ v: 2, instances: 2, generation: 1 });
 });
 
-test('run --route does not ask for a route', async () => {
+test('run --route does not warn about a missing route', async () => {
   const { code, err } = await skep('run new app -d --autoscale 0..1 --expose 80 --route new.test');
-  // This cluster has no edge host, so the route is not in force.
+  // This cluster has no edge host, so the route is not served.
   expect([code, err]).toEqual([9, expect.not.stringContaining('until it has a route')]);
 });
 
@@ -160,7 +160,7 @@ test.each([
   ['update web -y --sleep-after 1m', 2, 'use --autoscale 0..5'],
   ['scale web 6', 2, 'so it cannot be scaled to 6'],
   ['scale web 4', 0, 'instance count may change again'],
-])('skep %s gets an answer with a reason', async (line, code, text) => {
+])('skep %s explains the outcome', async (line, code, text) => {
   await skep('run web app -d --autoscale 2..5 --cpu-percent 70');
   expect(await skep(`${line} -d`)).toMatchObject({ code, err: expect.stringContaining(text) });
 });

@@ -1,4 +1,4 @@
-/** Tells operators what autoscaling does with an LRP. Every server can, because cells report to all of them. */
+/** Explains an LRP's autoscaling to operators. Works on any server, because cells report to all of them. */
 
 import { autoscaleText, isAsleep, noRouteNote, waitText } from '../../api/workloads/autoscale-text.ts';
 import { upAbove, withinRange } from '../../model/autoscale.ts';
@@ -53,8 +53,8 @@ const stoppedText = ({ guid, autoscale }: DesiredLrp): string =>
   `autoscaling does not start a stopped service. To start it: skep scale ${guid} ${autoscale?.min || 1}`;
 
 /**
- * What may surprise whoever makes this change.
- * @param before undefined: the LRP is new
+ * Notes about autoscaling behaviour that the user making this change may not expect.
+ * @param before undefined for a new LRP
  */
 export function* autoscaleNotes(
   state: ClusterState,
@@ -80,7 +80,7 @@ export function* autoscaleNotes(
   }
 }
 
-/** The `notes` of an answer, with more of them. */
+/** Appends to a response's `notes`. */
 export function withNotes(
   told: { notes?: string[] } | undefined,
   more: Iterable<string>,

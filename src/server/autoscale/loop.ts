@@ -1,6 +1,6 @@
 /**
- * Changes the number of instances with the load, on the leader. The record of the LRP holds the last step. What the leader
- * has seen since is only in its memory, so the next leader waits a whole period before it stops anything.
+ * Scales LRPs with their load, on the leader. The LRP record stores the last step. Later samples are only in memory, so
+ * a new leader waits a full period before scaling down.
  */
 
 import { isAsleep } from '../../api/workloads/autoscale-text.ts';
@@ -29,10 +29,10 @@ function follow(context: ApiContext, term: Term): Pass {
   const { replica, dispatcher, clock } = context;
   const call = { ...term.call, actor: 'autoscaling' };
   const watches = new Map<ProcessGuid, Watch>();
-  /** A report may come and go between two looks, so each LRP's route with a request is noted. */
+  /** Remembers which route of each LRP had a request, because a report may be replaced between two samples. */
   const used = new Map<string, string>();
 
-  /** Between the regular looks it only wakes LRPs. */
+  /** Between the regular samples, only scales LRPs up from zero. */
   async function pass({ sweep }: { readonly sweep: boolean }): Promise<void> {
     const { state } = replica;
     const traffic = trafficOf(context);
@@ -65,7 +65,7 @@ function follow(context: ApiContext, term: Term): Pass {
   return pass;
 }
 
-/** Writes nothing when an operator came first. It never throws: a back-off would let clients wait. */
+/** Writes nothing if the LRP was changed concurrently. Never throws, because a backoff would keep clients waiting. */
 async function take(
   context: ApiContext,
   { key, revision, value: lrp }: Versioned<DesiredLrp>,

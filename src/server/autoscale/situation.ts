@@ -1,4 +1,4 @@
-/** Gathers what this server knows about the load of an LRP, and what it does not know. */
+/** Collects an LRP's load on this server, and which metrics are missing. */
 
 import { usageEveryMs } from '../../api/cells/usage-shapes.ts';
 import { isAsleep } from '../../api/workloads/autoscale-text.ts';
@@ -10,7 +10,10 @@ import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ApiContext } from '../context.ts';
 import type { Situation } from './core/autoscale-step.ts';
 
-/** Until then, metrics include the start of the program, and other instances still report the load that it took over. */
+/**
+ * During warm-up, an instance's metrics include its startup, and other instances still report the load that it took
+ * over.
+ */
 const warmUpMs = 2 * usageEveryMs;
 
 interface Visits {
@@ -20,7 +23,7 @@ interface Visits {
 }
 
 interface Traffic {
-  /** Of the LRPs that have clients. */
+  /** Only for LRPs that have traffic. */
   readonly visits: ReadonlyMap<string, Visits>;
   readonly silentEdges: readonly string[];
 }
@@ -36,13 +39,13 @@ export function trafficOf({ dispatcher, replica: { state } }: ApiContext): Traff
       if (rate + open > 0) visits.set(guid, { route, requests: sum.requests + rate, open: sum.open + open });
     }
   }
-  // Where no host can take clients, no request could wake an LRP.
+  // If no edge host can serve traffic, no request could wake an LRP, so count the configured ones as silent.
   const able = edgeHosts(state);
   const hosts = able.length > 0 ? able : chosenEdgeHosts(state);
   return { visits, silentEdges: hosts.filter((cellId) => !heard.has(cellId)) };
 }
 
-/** Undefined: the LRP does not follow the load now. */
+/** Returns undefined if the LRP is not currently autoscaled. */
 export function situationOf(context: ApiContext, lrp: DesiredLrp, traffic: Traffic): Situation | undefined {
   const { guid, autoscale: policy, instances, removedAt } = lrp;
   if (policy === undefined || removedAt !== undefined || (instances === 0 && !isAsleep(lrp)))

@@ -1,4 +1,4 @@
-/** Backups of the whole cluster, from the request to what a restore finds in the target. */
+/** Tests cluster backups, from the request to what a restore finds in the target. */
 
 import { describe, expect, test } from 'vitest';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
@@ -41,7 +41,7 @@ import { scheduleKey } from '../schedules/records.ts';
 import { lossChecks } from './core/problems.ts';
 
 describe('a backup', () => {
-  test('holds every volume, each with its own password, and those mounted together from one pause', async () => {
+  test('includes every volume with its own password, and pauses once for volumes that are mounted together', async () => {
     const world = await backedUp();
     const [manifest] = await world.manifests();
     expect(manifest).toMatchObject({
@@ -67,7 +67,7 @@ describe('a backup', () => {
     expect(codes(world)).toEqual([]);
   });
 
-  test('gives no cell a key of the store or of a volume elsewhere, and no record or answer a secret', async () => {
+  test("gives a cell only its own volumes' keys, and exposes no secret in records or responses", async () => {
     const world = await backedUp();
     const storeKeys = world.target.all.get(store)?.passwords ?? [];
     const [ofQueue = ''] = world.target.all.get(`${target}/volumes/id-queue`)?.passwords ?? [];
@@ -79,7 +79,7 @@ describe('a backup', () => {
     expect([...storeKeys, ofQueue, login.s3.secret].filter((one) => readable.includes(one))).toEqual([]);
   });
 
-  test('comes every night, and takes later volumes unless they are off', async () => {
+  test('runs nightly and includes new volumes unless they opt out', async () => {
     const world = await backedUp();
     await world.addVolume('later', 'b');
     await world.call('coverVolume', { params: { ...data, name: 'queue' }, body: { isCovered: false } });
@@ -100,7 +100,7 @@ describe('a backup', () => {
     await expectWhole(world);
   });
 
-  test('finds a volume in a target of its own', async () => {
+  test('references a volume that has its own target', async () => {
     const world = await shop();
     await ownTarget(world);
     await world.backUpTo();
@@ -110,7 +110,7 @@ describe('a backup', () => {
     await expectWhole(world);
   });
 
-  test('holds the images that no registry has, each once, and for as long as a backup names it', async () => {
+  test('stores each image that no registry has once, for as long as a backup references it', async () => {
     const world = await shop();
     const first = await push(world, 'app:1', 'a');
     world.images.set('a by-hand:1', { id: digest('b'), isFromRegistry: false });
@@ -134,7 +134,7 @@ describe('a backup', () => {
     expect(counts).toEqual([3, 2]);
   });
 
-  test('holds the images of a schedule and of the last rollback, and does not miss an earlier one that is gone', async () => {
+  test('includes schedule and rollback images, and tolerates a rollback image that is already gone', async () => {
     const world = await shop();
     const [gone, earlier, current, job] = [
       await push(world, 'old:1', 'a'),
@@ -171,7 +171,7 @@ describe('a backup', () => {
     expect(codes(world)).toEqual([]);
   });
 
-  test('names what it cannot cover, in the plan and in the manifest', async () => {
+  test('lists uncovered data in the plan and the manifest', async () => {
     const world = await shop();
     await world.addVolume('shared', undefined, { driver: nfs });
     await runLrp(world, { guid: 'web', mounts: [{ kind: 'host', source: '/srv/uploads', path: '/up' }] });
@@ -193,7 +193,7 @@ describe('a backup', () => {
     expect(loss(world)).toContain('not backed up: shared, /srv/uploads, /cache');
   });
 
-  test('goes on under the next leader', async () => {
+  test('resumes after a leader change', async () => {
     const world = await shop();
     await world.backUpTo();
     const steps = new Set<string | undefined>();
@@ -206,7 +206,7 @@ describe('a backup', () => {
     await expectWhole(world);
   });
 
-  test('is not repeated by the store that it holds', async () => {
+  test('does not resume when its own state snapshot is restored', async () => {
     const world = await backedUp();
     const running = JSON.stringify({ ...world.record, run: { id: 'r', since: 0, step: 'store' } });
     expect(JSON.parse(restoredValue(clusterBackupKey, running, 7))).not.toHaveProperty('run');
@@ -214,7 +214,7 @@ describe('a backup', () => {
 });
 
 describe('old backups', () => {
-  test('of a volume stay while a backup of the cluster names them, whatever its own rule says', async () => {
+  test('of a volume are kept while a cluster backup references them, regardless of its retention', async () => {
     const world = await shop();
     await ownTarget(world, { keep: { last: 1 } });
     await world.backUpTo({ keep: { last: 3 } });
@@ -227,7 +227,7 @@ describe('old backups', () => {
     expect(world.target.all.get('/own/data')?.snapshots).toHaveLength(4);
   });
 
-  test.each([true, false])('stay if a restore skipped them (cluster target: %s)', async (hasTarget) => {
+  test.each([true, false])('are kept if a restore skipped them (cluster target: %s)', async (hasTarget) => {
     const world = hasTarget ? await backedUp() : await shop();
     if (!hasTarget) await ownTarget(world);
     await backUpVolume(world);
@@ -240,7 +240,7 @@ describe('old backups', () => {
     expect(rows.map(({ id }) => id)).toContain(skipped);
   });
 
-  test('stay while the target of the cluster does not answer, and a target of its own still gets new ones', async () => {
+  test("are kept while the cluster target is unreachable, and a volume's own target still gets new ones", async () => {
     const world = await backedUp();
     await ownTarget(world, { keep: { last: 1 } });
     world.target.trouble = (what) => {
@@ -256,7 +256,7 @@ describe('old backups', () => {
 });
 
 describe('a problem', () => {
-  test('names a volume that has failed. The backup has its last good one, and only it is tried again', async () => {
+  test('reports a failed volume, which keeps its last good backup and is retried alone', async () => {
     const world = await backedUp();
     const good = world.volume('queue')?.backup?.last?.id;
     world.beforeAsk = (_ask, cellId) => {
@@ -296,7 +296,7 @@ describe('a problem', () => {
       (world) => runLrp(world, { image: `app:built-${'a'.repeat(16)}` }),
       'no reachable host has the image',
     ],
-  ])('names a volume %s, and the others are backed up', async (_name, spoil, text) => {
+  ])('reports a volume %s, and the others are still backed up', async (_name, spoil, text) => {
     const world = await shop();
     await world.backUpTo({ schedule: 'never' });
     await spoil(world);
@@ -307,7 +307,7 @@ describe('a problem', () => {
     expect(world.volume('data')?.backup?.forCluster).toBeDefined();
   });
 
-  test('says that the target is full. Half a run is no backup, and removes none', async () => {
+  test('reports a full target, and the failed run neither adds nor removes backups', async () => {
     const world = await backedUp({ keep: { last: 1 } });
     const before = await world.manifests();
     world.target.trouble = (what) => {
@@ -322,7 +322,7 @@ describe('a problem', () => {
     expect(codes(world)).toEqual([]);
   });
 
-  test('says that a backup is late', async () => {
+  test('reports an overdue backup', async () => {
     const world = await backedUp();
     await world.put(`${root}brain/leader`, { v: 1, server: 'nobody', raftTerm: 99, since: 0 });
     const { nextAt = 0 } = await world.call('getClusterBackup', {});
@@ -343,7 +343,7 @@ describe('a problem', () => {
       (world) => world.target.all.get(store)?.passwords.shift(),
       'no key for the passphrase',
     ],
-  ])('comes from the weekly check, which finds %s', async (_name, spoil, text) => {
+  ])('is reported when the weekly check finds %s', async (_name, spoil, text) => {
     const world = await backedUp();
     spoil(world);
     world.target.trouble = (what) => {
@@ -360,7 +360,7 @@ describe('a problem', () => {
   });
 });
 
-test('the status and the doctor say what a loss of all hosts would cost', async () => {
+test('status and doctor report what would be lost if all hosts failed', async () => {
   const world = await shop();
   const doctor = () => lossChecks(world.state, world.clock.now());
   expect(doctor()).toMatchObject([
@@ -382,14 +382,14 @@ test('the status and the doctor say what a loss of all hosts would cost', async 
   ]);
 });
 
-test('a manifest of a later release is refused, and a damaged one is not quoted', async () => {
+test('rejects a manifest from a newer release, and does not quote a corrupt one', async () => {
   const [manifest] = await (await backedUp()).manifests();
   const text = manifestText({ ...manifest, storeFormat: 99 } as never);
   expect(() => parseManifest(text)).toThrow('this backup was created by a newer Skep version: 9.9.9');
   expect(() => parseManifest(text.slice(0, -9))).toThrow(/^cannot read the backup manifest$/);
 });
 
-test('a cluster that comes back on new hosts begins no backup until it has started', async () => {
+test('a cluster restored on new hosts runs no backup until it has started', async () => {
   const world = await backedUp();
   const last = () => world.record?.last?.id;
   const [before, recovery] = [last(), { v: 1, at: 1, asOf: 1, heirs: {} } as const];
@@ -404,7 +404,7 @@ test('a cluster that comes back on new hosts begins no backup until it has start
 test.each([
   ['an earlier backup makes a new one when it has started', 1, 3],
   ['the newest backup makes none', 0, 2],
-])('a cluster that comes back from %s', async (_name, place, count) => {
+])('a cluster restored from %s', async (_name, place, count) => {
   const world = await backedUp({ schedule: 'never', keep: { last: 5 } });
   await world.backUpNow();
   const rows = async () => (await world.call('listClusterBackups', {})).rows;
@@ -419,7 +419,7 @@ test.each([
   expect(await rows()).toHaveLength(count);
 });
 
-test('a backup has one time, however long it takes to write', async () => {
+test('a backup has a single timestamp, however long it takes to write', async () => {
   const world = await shop();
   await runLrp(world, { guid: 'web', image: await push(world, 'app:1', 'a') });
   world.beforeAsk = () => world.clock.sleep(5_000, world.server.life.signal);

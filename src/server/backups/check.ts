@@ -39,7 +39,7 @@ import {
 import { readerFor } from './volumes/points.ts';
 import { askAboutBackups, listing } from './volumes/repository.ts';
 
-/** Lists the repositories of these volumes and of the images. Beyond the store, it uses only what manifests say. */
+/** Lists the volume and image repositories. Outside the store repository, it relies only on the manifests. */
 export async function readContents(
   context: ApiContext,
   call: Call,
@@ -98,7 +98,7 @@ export async function recordMissing(
   ]);
 }
 
-/** The job of each volume reads a part of its data every week. */
+/** Volumes are skipped here, because each volume's job reads part of its data every week. */
 const readPercent = { store: 100, images: 10, volume: 0 };
 /** The record must stay small. */
 const faultsMax = 20;

@@ -1,4 +1,4 @@
-/** Takes volumes into the backups of the cluster, or leaves them out. */
+/** Includes volumes in cluster backups, or excludes them. */
 import { withoutJob } from '../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Volume } from '../../model/volume.ts';

@@ -1,4 +1,4 @@
-/** Shows, begins, lists and ends the backups of the whole cluster. */
+/** Handlers to show, start, list and disable cluster backups. */
 
 import type { ClusterBackupView } from '../../api/backups/cluster-backup-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';

@@ -30,7 +30,7 @@ import { askAboutBackups } from './volumes/repository.ts';
 
 const answerDeadlineMs = 15_000;
 
-/** By name, as cells ask for it: whether something needs it now. Otherwise only a rollback does. */
+/** Maps each image name, as cells request it, to true if it is needed now, or false if only a rollback needs it. */
 type Needs = ReadonlyMap<string, boolean>;
 
 function* imagesOfLrps(state: ClusterState): Generator<void, { now: string[]; earlier: string[] }> {
@@ -45,7 +45,7 @@ function* imagesOfLrps(state: ClusterState): Generator<void, { now: string[]; ea
   return images;
 }
 
-/** Those of services, of schedules and of the last rollback. */
+/** The images needed by services, schedules and a rollback to the previous version. */
 export async function neededImages(context: ApiContext, signal: AbortSignal): Promise<Needs> {
   const { state } = context.replica;
   const { now, earlier } = await inSlices(imagesOfLrps(state), context.clock, signal);
@@ -68,7 +68,7 @@ export async function neededImages(context: ApiContext, signal: AbortSignal): Pr
 /** An image that no registry has, under one name. */
 export interface OwnImage {
   readonly name: string;
-  /** Undefined: it was not pushed, and no cell that answers has it. */
+  /** Undefined if the image was not pushed and no responding cell has it. */
   readonly id: string | undefined;
   readonly holders: readonly CellId[];
   /** Hosts that did not respond, and may have it. */
@@ -76,8 +76,8 @@ export interface OwnImage {
 }
 
 /**
- * Those among the names that were pushed, or that somebody has built or loaded on a cell.
- * @param before what the last backup holds. A cell that is away cannot say where its images came from
+ * Finds the needed images that were pushed, or built or loaded on a cell.
+ * @param before the images in the last backup. A cell that is down cannot report where its images came from
  */
 export async function ownImages(
   context: ApiContext,
@@ -110,7 +110,7 @@ export async function ownImages(
   return own;
 }
 
-/** Finds the first host whose copy no registry provably has. A tag may mean different content on each host. */
+/** Finds the first host whose copy is not proven to be in a registry. A tag may mean different content on each host. */
 async function madeOnCell(context: ApiContext, image: string, cells: readonly CellId[], signal: AbortSignal) {
   const inRegistry = new Set<string>();
   for (const cellId of cells) {
@@ -132,7 +132,7 @@ async function madeOnCell(context: ApiContext, image: string, cells: readonly Ce
 const snapshotOf = (snapshots: readonly Tagged[], id: string | undefined): Tagged | undefined =>
   snapshots.find((one) => one.tags.includes(imageTag) && tagValue(one, 'image') === id);
 
-/** Writes those that the target lacks, one after the other. */
+/** Backs up the images that the target lacks, one at a time. */
 export async function backUpImages(
   context: ApiContext,
   target: Target,
@@ -161,7 +161,7 @@ export async function backUpImages(
     const snapshot = snapshotOf(snapshots, id);
     const name = shortName(names[0] ?? id);
     if (snapshot !== undefined) result.images.push({ id, names, ...factsOf(snapshot) });
-    // No backup can help a rollback whose image is gone already, and `image.lost-earlier` tells of that.
+    // A rollback image that is already gone cannot be backed up, and `image.lost-earlier` reports it.
     else if (same.some((one) => needs.get(one.name) === true || one.holders.length > 0))
       result.gaps.push({ kind: 'image', name, text: `image ${name} was not backed up: ${failure}` });
   }

@@ -1,4 +1,4 @@
-/** Begins the backups of the cluster, and takes each through its steps. The volume jobs back the volumes up. */
+/** Starts cluster backups and runs their steps. Volume jobs back up the volumes themselves. */
 
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
@@ -43,14 +43,17 @@ export const clusterBackups: LeaderLoop = leaderLoop({
 
 const lookBackoff = { firstMs: 30_000, maxMs: 3_600_000 };
 
-/** Once in each term. So old hosts that start again say at once that a restore has taken their target. */
+/**
+ * Checks the target's owner once per term, so that old hosts that restart report right away that a restore has taken it
+ * over.
+ */
 function ownerLook(context: ApiContext, call: Call): (backup: ClusterBackup) => Promise<void> {
   const { clock, rng, log } = context;
   let [dueAt, failures] = [-Infinity, 0];
   return async ({ owner }) => {
     if (clock.monotonic() < dueAt) return;
     dueAt = Infinity;
-    // The restore is about to take the target.
+    // The restore is about to take over the target.
     if (owner === noOwner) return;
     try {
       const target = await storedTarget(context, call.signal);
@@ -82,7 +85,7 @@ async function beginIfDue(
   return undefined;
 }
 
-/** Does one step. It stops when somebody has turned the backups off, or has chosen another target. */
+/** Runs one step. Aborts if backups are disabled or the target changes. */
 async function advance(
   context: ApiContext,
   term: Call,
@@ -110,13 +113,13 @@ async function advance(
 }
 
 interface Outcome {
-  /** Absent: the run ends. */
+  /** Absent if the run ends. */
   readonly next?: BackupRun['step'];
   readonly facts?: Partial<ClusterBackup>;
   readonly failure?: string;
 }
 
-/** Undefined: it waits. */
+/** Returns undefined while the step is waiting. */
 async function step(
   context: ApiContext,
   call: Call,
@@ -163,7 +166,7 @@ async function save(
       ...(next === undefined ? { run: undefined, ended } : { run: { ...run, step: next } }),
     };
   };
-  // A run that is due fails again and again. One line says all.
+  // Log only one event for a scheduled run that keeps failing the same way.
   const isNews = run.by !== undefined || failure === undefined || failure !== backup.ended?.failure;
   const message =
     failure === undefined ? madeText({ ...backup, ...facts }) : `cluster backup failed: ${failure}`;

@@ -1,4 +1,7 @@
-/** One passphrase opens the target of the cluster and the secrets in its backups. Servers see it, and store it nowhere. */
+/**
+ * One passphrase unlocks both the cluster's backup target and the secrets in its backups. Servers see it but never
+ * store it.
+ */
 
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
@@ -33,8 +36,8 @@ export const passphraseLine = (context: ApiContext, call: Call, what: 'set' | 'r
   });
 
 /**
- * The lock that the secrets need for a target with this passphrase. Undefined: they have it.
- * @param isProved it has opened the target, so it is no typing error
+ * Returns the lock that the secrets need for this passphrase, or undefined if they already have it.
+ * @param isProved the passphrase has unlocked the target, so it is not a typo
  */
 export async function lockToSet(
   context: ApiContext,
@@ -86,7 +89,7 @@ export const setBackupPassphrase: Handler<'setBackupPassphrase'> = async (contex
   return {};
 };
 
-/** The old keys go last, so a passphrase opens the target wherever this is interrupted. */
+/** Removes the old keys last, so that some passphrase always unlocks the target if this is interrupted. */
 async function replaceKey(
   context: ApiContext,
   call: Call,

@@ -108,7 +108,7 @@ async function expectHonest(world: BackupWorld): Promise<void> {
   expect(claimed, loss(world)).toBeLessThanOrEqual(restorable?.length ?? 0);
 }
 
-test('after random backups, changes, restores, clock jumps and damage', async () => {
+test('the status stays accurate through random backups, changes, restores, clock jumps and damage', async () => {
   const kinds = Object.keys(actions) as (keyof typeof actions)[];
   const step = fc.tuple(fc.constantFrom(...kinds, 'backUp', 'backUp', 'damage', 'setRetention'), fc.nat(11));
 

@@ -1,4 +1,4 @@
-/** Who may use a target, and what stays as it is when it is refused. */
+/** Tests who may use a target, and that a rejected request changes nothing. */
 import { describe, expect, test } from 'vitest';
 import {
   backedUp,
@@ -17,14 +17,14 @@ import { claimTarget } from '../../base/file-repository.ts';
 import { repositoryAt } from '../../model/backup-manifest.ts';
 import { keyringKey } from '../../store/core/keys.ts';
 
-describe('another owner', () => {
+describe('a takeover by another cluster', () => {
   const restore = (world: BackupWorld) =>
     claimTarget(world.target.open(repositoryAt(target, 'store', login, passphrase)), {
       id: 'new',
       clusterId: 'one',
     });
 
-  test('ends all writes and removals, also in the own target of a volume, until somebody takes it back', async () => {
+  test("blocks all writes and removals, even in a volume's own target, until the target is reclaimed", async () => {
     const world = await backedUp();
     await ownTarget(world);
     await restore(world);
@@ -45,7 +45,7 @@ describe('another owner', () => {
     expect(codes(world)).toEqual([]);
   });
 
-  test('is noticed when the old cluster starts again, also if the target answers only later', async () => {
+  test('is detected when the old cluster restarts, even if the target is unreachable at first', async () => {
     const world = await backedUp({ schedule: 'never' });
     await restore(world);
     world.target.trouble = () => {
@@ -59,7 +59,7 @@ describe('another owner', () => {
     expect(codes(world)).toEqual(['backup.foreign']);
   });
 
-  test('who comes in the middle of a run gets no manifest and loses no backup', async () => {
+  test('stops a running backup from writing its manifest or removing backups', async () => {
     const world = await backedUp({ keep: { last: 1 } });
     world.beforeAsk = () => restore(world);
     world.asks.length = 0;
@@ -76,7 +76,7 @@ describe('the target', () => {
     ['the right passphrase', {}, 'contains backups from cluster one'],
     ['a wrong schedule', { schedule: 'often', takeOver: true }, 'invalid schedule'],
     ['no login', { s3: undefined }, 'requires an access key'],
-  ])('of another cluster stays as it is with %s', async (_name, change, text) => {
+  ])('of another cluster is left unchanged with %s', async (_name, change, text) => {
     const { target: shared } = await backedUp();
     shared.changes.length = 0;
     const other = await new BackupWorld(shared, 'other').begin();
@@ -84,7 +84,7 @@ describe('the target', () => {
     expect([shared.changes, other.record]).toEqual([[], undefined]);
   });
 
-  test('refuses another passphrase than that of the cluster', async () => {
+  test("rejects a passphrase that differs from the cluster's", async () => {
     const world = await shop();
     const lock = { publicKey: 'k'.repeat(43), salt: 's'.repeat(22) };
     await world.server.put(keyringKey, JSON.stringify({ v: 1, keys: [], passphrase: lock }));
@@ -93,7 +93,7 @@ describe('the target', () => {
   });
 
   test.each([`key ${store}`, `write ${store}`, `create ${target}/images`])(
-    'is completed after a failure at "%s"',
+    'can be set up again after a failure at "%s"',
     async (step) => {
       const world = await shop();
       world.target.trouble = (what) => {
@@ -107,7 +107,7 @@ describe('the target', () => {
     },
   );
 
-  test('is refused when the home of a volume cannot use it, or when it is a directory of one host among several', async () => {
+  test("is rejected if a volume's host cannot use it, or if it is a local directory in a multi-host cluster", async () => {
     const world = await shop();
     world.beforeAsk = (_ask, cellId) => {
       if (cellId === 'b') throw new Error('no route to host');
@@ -120,7 +120,7 @@ describe('the target', () => {
     expect(world.target.changes).toEqual([]);
   });
 
-  test('needs the role console', async () => {
+  test('requires the console role', async () => {
     const world = await shop();
     const admin = { kind: 'user', name: 'ann', roles: ['admin'] } as never;
     await expect(
@@ -131,7 +131,7 @@ describe('the target', () => {
     );
   });
 
-  test('keeps its backups while it is off, and the passphrase brings them all back into use', async () => {
+  test('keeps its backups while disabled, and makes them available again with the passphrase', async () => {
     const world = await backedUp();
     await world.call('removeClusterBackup', {});
     await world.clock.advance(24 * hour);
@@ -141,7 +141,7 @@ describe('the target', () => {
     expect((await world.call('listVolumeBackups', { params: data, body: {} })).rows).toHaveLength(2);
   });
 
-  test('gets a new passphrase with the secrets, and never loses it', async () => {
+  test('changes its passphrase together with the secrets, and rejects removing it', async () => {
     const world = await backedUp();
     const next = 'n'.repeat(43);
     const lock = { publicKey: next, salt: 's'.repeat(22) };

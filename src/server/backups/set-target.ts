@@ -1,4 +1,4 @@
-/** `skep backup to`: tries a target, says what it would hold, and makes it the target of the cluster. */
+/** `skep backup to`: tests a target, plans what it would hold, and sets it as the cluster's target. */
 
 import { authorize } from '../../api/access.ts';
 import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
@@ -61,11 +61,11 @@ interface Found {
   readonly login: TargetLogin;
   readonly holds: BackupPlan['holds'];
   readonly isLocal: boolean;
-  /** Only of a `known` target. */
+  /** Only set for a `known` target. */
   readonly opened?: { readonly keys: ClusterBackupKeys; readonly snapshots: readonly Tagged[] };
 }
 
-/** The login of one server never goes to another. */
+/** Probes the target. Credentials stored for one backup server are never sent to another. */
 async function tryTarget(
   context: ApiContext,
   call: Call,
@@ -102,7 +102,7 @@ async function tryTarget(
   }
 }
 
-/** Throws when the home of a volume cannot use the target. Returns warnings, and a host that the target is on. */
+/** Throws if a volume's host cannot use the target. Returns warnings, and the host that stores the target, if any. */
 async function tryFromCells(context: ApiContext, call: Call, { target, login, isLocal }: Found) {
   const { state } = context.replica;
   const repository = repositoryAt(target, imagesPath, login, randomName(context.rng));
@@ -114,7 +114,7 @@ async function tryFromCells(context: ApiContext, call: Call, { target, login, is
       ? `${home} is down, so the backup target was not tested from that host`
       : [],
   );
-  // A cell tells only while the target is empty.
+  // A cell only reports that the target is local while it is empty.
   const old = state.clusterBackup?.value;
   let localTo = isLocal ? context.server : old?.target === target ? old.localTo : undefined;
   const waiting = [...state.cells].flatMap(([cellId, { value }]) => (value.rootless ? [] : cellId)).values();
@@ -123,7 +123,7 @@ async function tryFromCells(context: ApiContext, call: Call, { target, login, is
       try {
         if ((await listing(context, cellId, repository, call)).isLocal) localTo ??= cellId;
       } catch (error) {
-        // The password is wrong on purpose, so this refusal shows that the cell has got there.
+        // The password is deliberately wrong, so this error proves that the cell reached the target.
         if (hasCode(error, 'ResourceExists')) continue;
         const text = `host ${cellId} cannot use the backup target: ${messageOf(error)}`;
         if (!homes.has(cellId)) warnings.push(`${text}. Volumes placed on that host will not be backed up`);
@@ -209,7 +209,7 @@ function settingsOf(
   };
 }
 
-/** The snapshots of the store, as far as the passphrase or the stored key opens it. It changes nothing. */
+/** Lists the store repository's snapshots with the passphrase or the stored key. Changes nothing. */
 async function openStore(context: ApiContext, call: Call, found: Found, { passphrase, takeOver }: Options) {
   const { target, login, holds, opened } = found;
   if (passphrase === undefined) {
@@ -242,7 +242,7 @@ function refuseForeign(target: string, snapshots: readonly Tagged[], ownId: stri
   });
 }
 
-/** The passphrase is the first key, so it opens whatever an interrupted command leaves. */
+/** The passphrase is the first key, so it can unlock whatever an interrupted command leaves behind. */
 async function makeKeys(
   context: ApiContext,
   call: Call,
@@ -264,7 +264,7 @@ async function makeKeys(
   );
 }
 
-/** Whatever can be refused is refused before the first change. */
+/** Runs all validation before the first change. */
 export async function setTarget(context: ApiContext, call: Call, options: Options): Promise<void> {
   const { signal } = call;
   const { clusterId } = context;
@@ -321,7 +321,10 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
   });
 }
 
-/** The cluster is just back from an earlier backup. Without a new one, the next restore would bring the data that was left. */
+/**
+ * Whether the cluster was just restored from an older backup. Without a new backup, the next restore would bring back
+ * the abandoned data.
+ */
 function isBehind(
   { recovery }: ClusterState,
   old: ClusterBackup | undefined,
@@ -331,7 +334,7 @@ function isBehind(
   return old?.owner === noOwner && restored !== undefined && restored !== backupsIn(snapshots)[0]?.id;
 }
 
-/** What stays true of the runs so far. */
+/** The run history that still applies to the new target. */
 function pastOf(
   old: ClusterBackup | undefined,
   next: Pick<ClusterBackup, 'repository' | 'owner' | 'target'>,

@@ -33,7 +33,7 @@ export function ownerFor(context: ApiContext, snapshots: readonly Tagged[]): str
   return context.replica.state.clusterBackup?.value.owner ?? (note?.writer === writer ? note.owner : writer);
 }
 
-/** The settings that apply to a target where the user gives none. Undefined: the defaults. */
+/** The settings to use where the user specifies none. Returns undefined if the defaults apply. */
 export function inheritedSettings(context: ApiContext, snapshots: readonly Tagged[]): Settings | undefined {
   const [note, stored] = [noteIn(settingsNote, snapshots), context.replica.state.clusterBackup?.value];
   if (note === undefined || stored === undefined) return stored ?? note;

@@ -163,7 +163,7 @@ test('the preview of a retention policy names what it then deletes, including sk
   expect((await preview()).rows.map(({ id }) => id)).not.toContain(skipped);
 });
 
-test('a check of a new target fails as the request would, and changes nothing', async () => {
+test('a dry run for a new target fails like the real request, and changes nothing', async () => {
   const world = await backedUp();
   await world.call('removeClusterBackup', {});
   world.target.changes.length = 0;

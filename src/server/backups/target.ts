@@ -1,4 +1,4 @@
-/** How a server opens the target of the cluster, and makes sure that this cluster still owns it. */
+/** Opens the cluster's backup target and verifies that this cluster still owns it. */
 
 import { createHmac } from 'node:crypto';
 import { parseManifest } from '../../api/backups/parse-manifest.ts';
@@ -38,7 +38,7 @@ export function noTarget(): SkepError {
   });
 }
 
-/** Undefined: there are none, or this server cannot decrypt them. */
+/** Returns undefined if there are no keys or this server cannot decrypt them. */
 export async function storedKeys(
   context: ApiContext,
   signal: AbortSignal,
@@ -61,11 +61,11 @@ export async function storedTarget(context: ApiContext, signal: AbortSignal): Pr
   );
 }
 
-/** Nobody can work out the seed from the result. */
+/** The seed cannot be recovered from the result. */
 export const derive = (seed: string, purpose: string): string =>
   createHmac('sha256', seed).update(purpose).digest('hex');
 
-/** Each repository has a password of its own. So a cell can open only those that it has written. */
+/** Each repository has its own password, so a cell can only open those that it has written to. */
 export const repositoryIn = ({ target, login, password, seed }: Target, path: string): Repository =>
   repositoryAt(target, path, login, path === storePath ? password : derive(seed, path));
 
@@ -94,7 +94,7 @@ export function snapshotsAt(
 export const hasCode = (error: unknown, code: SkepError['code']): boolean =>
   error instanceof SkepError && error.code === code;
 
-/** Only a server creates repositories. A cell would create one in a directory of its own, where nobody finds it. */
+/** Only servers create repositories. A cell could create one in a local directory that no other host can see. */
 export async function ensureRepository(context: ApiContext, repository: Repository, signal: AbortSignal) {
   try {
     await snapshotsAt(context, repository, signal);
@@ -114,8 +114,8 @@ export class ForeignTarget extends SkepError {
 }
 
 /**
- * Throws when another cluster owns the target, and records since when. It comes before every write and every removal.
- * Returns the snapshots of the store.
+ * Throws if another cluster owns the target, and records the takeover time. Call it before every write or removal.
+ * Returns the store repository's snapshots.
  */
 export async function checkOwner(context: ApiContext, call: Call, target: Target): Promise<Tagged[]> {
   const before = context.replica.state.clusterBackup?.value;

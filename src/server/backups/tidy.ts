@@ -14,9 +14,9 @@ import type { Target } from './target.ts';
 import { allManifests, changeClusterBackup, checkOwner, repositoryIn, withRepository } from './target.ts';
 
 /**
- * Removes the expired backups of the store, and then the images that no backup names. In this order, none that stays
- * names an image that is gone. The job of each volume removes its own.
- * @param freesSpace it takes long, so it happens once a week
+ * Removes expired store backups, then unreferenced images, so that no remaining backup refers to a missing image. Each
+ * volume's job removes its own backups.
+ * @param freesSpace also prunes, which is slow and so runs once a week
  */
 export async function removeOld(
   context: ApiContext,

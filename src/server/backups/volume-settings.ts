@@ -39,7 +39,7 @@ export const reappliedLine = {
   message: 'reapplied the backup settings that were in use before the cluster state was restored',
 } as const;
 
-/** Takes over the settings from before the restore, unless someone has set others since. */
+/** Reapplies the settings from before the restore, unless they have been changed since. */
 export async function adoptVolumeSettings(
   context: ApiContext,
   call: Call,

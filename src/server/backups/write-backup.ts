@@ -1,4 +1,4 @@
-/** The step of a run that makes the backup count: it writes the images, and then the store with the manifest. */
+/** The step that completes a backup: writes the images, then the store and the manifest. */
 
 import { buffer } from 'node:stream/consumers';
 import { messageOf } from '../../base/core/errors.ts';
@@ -43,14 +43,14 @@ export async function writeBackup(context: ApiContext, call: Call, target: Targe
   const [newest] = backupsIn(snapshots);
   const isLockConfirmed = await syncLock(context, call, target, snapshots);
 
-  // The store comes first, so the manifest knows every volume and image that it names.
+  // Snapshot the store first, so that the manifest covers every volume and image that it refers to.
   const at = context.clock.now();
   const store = await buffer(backupsOf(context).stream({ signal, at }));
   const state = await latestState(context, signal);
   const [hosts, gaps] = [hostsOf(state), lastingGaps(state)];
   const needed = await neededImages(context, signal);
   const volumes = await volumeEntries(context, target, run, signal);
-  // A damaged backup must not keep the next one from being made.
+  // A damaged backup must not prevent the next one.
   const before = newest && (await readManifest(context, target, newest.id, signal).catch(() => undefined));
   const own = await ownImages(context, needed, before?.images ?? [], signal);
   // The user may have moved a damaged repository away.
@@ -68,7 +68,7 @@ export async function writeBackup(context: ApiContext, call: Call, target: Targe
     images: images.images,
     gaps: [...volumes.gaps, ...images.gaps, ...gaps],
   };
-  // The images may have taken long.
+  // Check again, because backing up the images may have taken a while.
   if (own.length > 0) await checkOwner(context, call, target);
   const files = { [storeFile]: store, [manifestFile]: Buffer.from(manifestText(contents)) };
   const id = await withRepository(context, repositoryIn(target, storePath), signal, (open) =>

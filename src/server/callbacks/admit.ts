@@ -1,4 +1,4 @@
-/** Refuses a callback that could never be sent. */
+/** Rejects a callback that could never be sent. */
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { TaskSpec } from '../../model/task.ts';

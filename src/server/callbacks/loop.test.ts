@@ -1,4 +1,4 @@
-/** Callbacks with the real handlers, brain and rounds, on a virtual clock. The test plays cells and receivers. */
+/** Tests callbacks with the real handlers, brain and retry rounds on a virtual clock, with fake cells and receivers. */
 import { expect, onTestFinished, test } from 'vitest';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { buildTask } from '../../../test/kit/builders.ts';
@@ -34,7 +34,7 @@ const guid = 'job' as TaskGuid;
 const url = 'https://ci.test/done?key=hunter2';
 type Answer = number | 'silence' | 'refused';
 
-/** @param answers of the receiver, in turn. The last one is repeated */
+/** @param answers the receiver's responses in order. The last one repeats */
 async function fixture(answers: Answer[], cells: CellPresence[] = [knowingCell('a'), knowingCell('b')]) {
   const server = new CellRequests();
   const { bbs, replica, clock, life } = server;
@@ -118,7 +118,7 @@ test.each([200, 204])('[diego 61, 69] after status %i the task is deleted', asyn
   );
 });
 
-test('[diego 63] 503 is tried again', async () => {
+test('[diego 63] retries after a 503', async () => {
   const { ended, posts, task, clock } = await fixture([503, 200]);
   await ended();
   await clock.advance(2_000);
@@ -133,7 +133,7 @@ test.each<[Answer, number]>([
   ['silence', 3],
   ['refused', 1],
 ])(
-  '[diego 58, 64] %s gets %i tries in a round, further rounds, and is given up aloud',
+  '[diego 58, 64] %s gets %i attempts per round for several rounds, then is reported as failed',
   async (answer, tries) => {
     const { ended, posts, task, clock, replica, events, desire } = await fixture([answer]);
     await ended({ result: 'kept' });
@@ -155,7 +155,7 @@ test.each<[Answer, number]>([
   },
 );
 
-test.each([308, 401, 404, 500])('[diego 62] %i is given up at once, and the task stays', async (status) => {
+test.each([308, 401, 404, 500])('[diego 62] does not retry after %i, and keeps the task', async (status) => {
   const { ended, posts, task } = await fixture([status]);
   await ended();
   expect(posts).toHaveLength(1);
@@ -165,7 +165,7 @@ test.each([308, 401, 404, 500])('[diego 62] %i is given up at once, and the task
   });
 });
 
-test('[diego 59] a round that a dead leader has left is repeated, however old the task is', async () => {
+test('[diego 59] repeats a round that a dead leader left unfinished, however old the task is', async () => {
   const { ended, posts, task, clock } = await fixture([200]);
   await ended({ state: 'RESOLVING', firstCompletedAt: 0 });
   await clock.advance(25_000);
@@ -186,7 +186,7 @@ test('[diego 65] nothing is sent while RESOLVING cannot be stored', async () => 
   expect(posts).toHaveLength(1);
 });
 
-test('a late answer does not delete another task of the same name', async () => {
+test('a late response does not delete a new task with the same name', async () => {
   const { ended, task, clock, settled, context, call, desire } = await fixture(['silence', 200]);
   await ended();
   await settled(operations.deleteTask(context, { params: { guid } }, call));
@@ -195,7 +195,7 @@ test('a late answer does not delete another task of the same name', async () => 
   expect(task()?.state).toBe('PENDING');
 });
 
-test('[diego 47] a cancelled task is reported, with the secret that its URL names', async () => {
+test("[diego 47] sends a cancelled task's callback, with the secret that its URL references", async () => {
   const { desire, posts, settled, context, call } = await fixture([200]);
   const secret = {
     params: { name: 'ci' },
@@ -210,7 +210,7 @@ test('[diego 47] a cancelled task is reported, with the secret that its URL name
   ]);
 });
 
-test('[diego 67] a task that fits nowhere is reported by another cell, with its own rules', async () => {
+test("[diego 67] sends the callback of an unplaceable task under the task's network rules", async () => {
   const { desire, posts, task, clock } = await fixture([200]);
   await desire({ memoryMb: 1_000_000, domain: 'shop', service: { egress: [] } });
   await clock.advanceUntil(() => task() === undefined, 3_600_000);
@@ -222,7 +222,7 @@ test('[diego 67] a task that fits nowhere is reported by another cell, with its 
   ]);
 });
 
-test('without its own cell, one that its placement allows sends it, and never one that is reserved', async () => {
+test("without the task's cell, prefers a cell that its placement allows and never uses a reserved one", async () => {
   const reserved = { ...knowingCell('a'), requiredTags: ['bank'], optionalTags: ['ssd'] };
   const cells = [reserved, knowingCell('c'), { ...knowingCell('d'), optionalTags: ['ssd'] }];
   const { ended, posts, broken, task, clock } = await fixture([200], cells);
@@ -251,7 +251,7 @@ test.each<[string, Partial<TaskInput>, CellPresence?]>([
   ['no network', { networkMode: 'none' }],
   ['static busybox', {}, without('step-tools')],
   ['older Skep version', {}, without('callbacks')],
-])('a callback is refused: %s', async (said, more, cell = knowingCell('a')) => {
+])('rejects a callback: %s', async (said, more, cell = knowingCell('a')) => {
   const { message } = await refusal((await fixture([], [cell])).desire(more));
   expect(message).toContain(said);
   expect(message).not.toContain('hunter2');

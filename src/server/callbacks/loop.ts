@@ -1,6 +1,6 @@
 /**
- * Has cells send the callbacks of tasks that have ended. `RESOLVING` is stored before each round, and its result after
- * it. A leader that dies in between causes a second callback.
+ * Sends the callbacks of finished tasks through cells. `RESOLVING` is stored before each round and the result after it,
+ * so a leader crash in between causes a duplicate callback.
  */
 import { reachSchema } from '../../api/cells/callback-shapes.ts';
 import { pause } from '../../base/clock.ts';
@@ -19,9 +19,9 @@ import { readValue } from '../secrets/values.ts';
 import { type Decision, decodeRecord, put, putEvent, write } from '../write.ts';
 import { sendersOf } from './senders.ts';
 
-/** Each one is a container on some cell. */
+/** Each round runs a container on a cell. */
 const roundsAtOnce = 16;
-/** For all tries, and for the start of that container on a busy host. */
+/** Covers all attempts, plus starting the container on a busy host. */
 const cellDeadlineMs = 90_000;
 const cellsPerRound = 3;
 const storeRetryMs = 5_000;
@@ -64,7 +64,7 @@ async function round(context: ApiContext, task: Task, term: Call): Promise<void>
   const { replica, dispatcher, clock } = context;
   const call = { ...term, requestId: replica.state.requests.of('task', task.guid, clock.now()) };
   const key = taskKey(task.guid);
-  /** False: somebody has removed the task, and another one may have its name. */
+  /** Returns false if the task was removed. A new task may have taken its name. */
   const change = async (decide: (now: Task) => Omit<Decision<true>, 'result'>): Promise<boolean> => {
     const { result } = await write<boolean>(context, call, [key], ([record]) => {
       const now = decodeRecord('task', record);
@@ -119,7 +119,7 @@ async function send(
   return { end: { kind: 'unsent', reason } };
 }
 
-/** The cell gets only the secrets that the URL names. */
+/** The cell only receives the secrets that the URL references. */
 async function urlOf(context: ApiContext, task: Task, signal: AbortSignal): Promise<string> {
   const url = task.completionCallbackUrl ?? '';
   const values = new Map<string, string>();
@@ -130,7 +130,7 @@ async function urlOf(context: ApiContext, task: Task, signal: AbortSignal): Prom
   return fillReferences(url, values);
 }
 
-/** Diego's names, so that its receivers work. It counts time in nanoseconds. */
+/** Uses Diego's field names and nanosecond timestamps, so that Diego receivers work. */
 const bodyOf = (task: Task): string =>
   JSON.stringify({
     task_guid: task.guid,

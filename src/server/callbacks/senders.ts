@@ -9,8 +9,8 @@ import type { Task } from '../../model/task.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
 /**
- * The task's own cell comes first, then those that its placement allows. The others follow, because a task that no cell
- * takes must still report that. A cell that is reserved by a tag sends only for tasks with that tag.
+ * Prefers the task's own cell, then those that its placement allows, then the rest, because an unplaceable task must
+ * still report its failure. A cell reserved by a tag only sends for tasks with that tag.
  */
 export function sendersOf({ cells, cellSpecs }: ClusterState, task: Task): CellId[] {
   const { tags, constraints = [] } = task.placement;

@@ -39,7 +39,7 @@ const desired = (env: string): string =>
     generation: env.length + 1,
   });
 
-/** What the cell is told after these changes, by the records that they touched. */
+/** Applies the changes and returns the incremental update for the cell. */
 function tell(...changes: Change[]): AssignmentDifference {
   const touched = state.apply(changes, state.revision + 1);
   return told.tellChanged(state, touched.assignments.get(cell) ?? new Set());
@@ -58,7 +58,7 @@ function begin(): void {
   expect(ids(told.tellAll(state))).toEqual(['i-0', 'i-1']);
 }
 
-test('a failed task is named until its record is gone, so that the cell keeps its log', () => {
+test('a failed task stays assigned until its record is deleted, so that the cell keeps its log', () => {
   begin();
   const ended = { state: 'COMPLETED', cellId: cell, attempt: 'a-1' } as const;
   const key = taskKey('job' as TaskGuid);
@@ -74,7 +74,7 @@ test('a failed task is named until its record is gone, so that the cell keeps it
   expect(tell(gone(key))).toMatchObject({ tasks: [], gone: ['job'] });
 });
 
-test('only what changed is told, and what went', () => {
+test('sends only changes and removals', () => {
   begin();
   expect(ids(tell(put(actualKey(web, 1), claimed(1, { routable: true }))))).toEqual(['i-1']);
   expect(ids(tell(put(actualKey(web, 2), claimed(2))))).toEqual(['i-2']);
@@ -82,7 +82,7 @@ test('only what changed is told, and what went', () => {
   expect(told.tellAll(state)).toMatchObject({ changed: false });
 });
 
-test('another instance at the same index replaces the one before', () => {
+test('a new instance at the same index replaces the previous one', () => {
   begin();
   const other = { instanceGuid: 'i-new' as InstanceGuid };
   const difference = tell(put(actualKey(web, 0), claimed(0, other)));
@@ -90,7 +90,7 @@ test('another instance at the same index replaces the one before', () => {
   expect(difference.gone).toEqual(['i-0']);
 });
 
-test('an instance that moves to another slot stays', () => {
+test('an instance that moves to another slot stays assigned', () => {
   begin();
   const evacuating = actualKey(web, 0, 'evacuating');
   const moved = tell(put(evacuating, claimed(0, { presence: 'EVACUATING' })), gone(actualKey(web, 0)));
@@ -99,13 +99,13 @@ test('an instance that moves to another slot stays', () => {
   expect(tell(gone(evacuating)).gone).toEqual(['i-0']);
 });
 
-test('a new definition is told only for the instance that gets it', () => {
+test('sends a new definition only for the instance that uses it', () => {
   begin();
   expect(ids(tell(put(desiredKey(web), desired('x'))))).toEqual([]);
   expect(ids(tell(put(actualKey(web, 0), claimed(0, { definition: 2 }))))).toEqual(['i-0']);
 });
 
-test('a record that cannot be read takes nothing away, until it is gone', () => {
+test('an unreadable record keeps its assignment until it is deleted', () => {
   begin();
   expect(tell(put(actualKey(web, 0), '{broken')).gone).toEqual([]);
   expect(tell(gone(actualKey(web, 0)), put(actualKey(web, 1), claimed(1, { routable: true }))).gone).toEqual([
@@ -116,13 +116,13 @@ test('a record that cannot be read takes nothing away, until it is gone', () => 
 const runs = (index: number, more: Partial<ActualLrp> = {}): string =>
   claimed(index, { state: 'RUNNING', containerId: 'c-1', since: 5, ...more });
 
-/** Whether the cell is to hear of these changes at once. */
+/** Whether these changes must be sent to the cell immediately. */
 function isNews(...changes: Change[]): boolean {
   const touched = state.apply(changes, state.revision + 1);
   return told.isNews(state, touched.assignments.get(cell) ?? new Set());
 }
 
-test('what came of its own report is no news to a cell, and is told with the next message', () => {
+test("defers the result of a cell's own report until the next message", () => {
   begin();
   expect(isNews(put(actualKey(web, 0), runs(0)))).toBe(false);
   expect(isNews(put(actualKey(web, 0), runs(0, { routable: true })))).toBe(false);
@@ -137,7 +137,7 @@ test.each<[string, () => Change[]]>([
   ['another definition', () => [put(desiredKey(web), desired('x'))]],
   ['one of two that is none of its doing', () => [put(actualKey(web, 0), runs(0)), gone(actualKey(web, 1))]],
   ['a record that cannot be read', () => [put(actualKey(web, 0), '{')]],
-])('%s is news to a cell', (_name, changes) => {
+])('notifies the cell immediately of %s', (_name, changes) => {
   begin();
   expect(isNews(...changes())).toBe(true);
 });

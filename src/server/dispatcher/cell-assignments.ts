@@ -1,6 +1,6 @@
 /**
- * What one cell must run by the records, and what it must be told now. If a record cannot be read, the cell keeps the
- * last definition that it was told.
+ * Computes a cell's assignments from the records, and the changes to send it. If a record is unreadable, the cell keeps
+ * the last definition that it was sent.
  */
 
 import type { AssignmentItem } from '../../api/cells/assignment-item.ts';
@@ -22,12 +22,12 @@ import { runOrderFor } from '../workloads/earlier-runs.ts';
 import { mustAskFirst } from '../workloads/missed-starts.ts';
 import { type AssignmentDifference, diffAssignments, type SentAssignments } from './core/assignments.ts';
 
-/** What this server has told one cell so far. */
+/** Tracks what this server has sent to one cell. */
 export class AssignmentTracker {
   readonly #cellId: CellId;
   #items = new Map<string, AssignmentItem>();
   #idByKey = new Map<string, string>();
-  /** Some record could not be read at the last message. */
+  /** A record was unreadable when the last message was sent. */
   #sawCorrupt = false;
   #volumes = JSON.stringify({ records: [], discards: [] });
 
@@ -54,7 +54,7 @@ export class AssignmentTracker {
     return this.#volumes === before ? undefined : volumes;
   }
 
-  /** Whether these records say more than the cell reported itself. If so, the cell must hear of it at once. */
+  /** Whether these records contain more than the cell itself reported, and so must be sent immediately. */
   isNews(state: ClusterState, keys: Iterable<string>): boolean {
     if (state.corrupt.size > 0 || this.#sawCorrupt) return true;
     for (const key of keys) if (!this.#isEcho(state, key)) return true;
@@ -75,13 +75,13 @@ export class AssignmentTracker {
 
   /** Compares only the records of these keys. A cell holds hundreds, and few change at a time. */
   tellChanged(state: ClusterState, keys: ReadonlySet<string>): AssignmentDifference {
-    // What the cell was told about an unreadable record stays, until the record can be read or is deleted.
+    // An unreadable record keeps its last assignment until it is repaired or deleted.
     if (state.corrupt.size > 0 || this.#sawCorrupt) return this.tellAll(state);
     const wanted = new Map<string, AssignmentItem>();
     const before = new Map<string, AssignmentItem>();
     for (const key of keys) {
       const told = this.#items.get(this.#idByKey.get(key) ?? '');
-      // After an instance has moved to another slot, another key stands for it.
+      // An instance that has moved to another slot has a different key.
       if (told?.key === key) before.set(told.id, told);
       const item = itemAt(state, this.#cellId, key, this.#items);
       if (item === undefined) this.#idByKey.delete(key);
@@ -90,7 +90,7 @@ export class AssignmentTracker {
         wanted.set(item.id, item);
       }
     }
-    // A map grows when an entry is deleted and added again.
+    // Delete only what is gone, because a Map grows when entries are deleted and re-added.
     for (const id of before.keys()) if (!wanted.has(id)) this.#items.delete(id);
     for (const item of wanted.values()) this.#items.set(item.id, item);
     const difference = diffAssignments(before, wanted);
@@ -101,8 +101,8 @@ export class AssignmentTracker {
 }
 
 /**
- * Unknown containers whose LRP was just removed. They were never assigned, but naming them makes the cell ask about
- * them at once.
+ * Unknown containers whose LRP was just removed. They were never assigned, but listing them makes the cell check them
+ * immediately.
  */
 function endedStrays(state: ClusterState, cellId: CellId, keys: ReadonlySet<string>): string[] {
   const strays = state.strays.get(cellId)?.value.instances ?? [];
@@ -110,8 +110,8 @@ function endedStrays(state: ClusterState, cellId: CellId, keys: ReadonlySet<stri
 }
 
 /**
- * The instances and tasks of a cell, by id.
- * @param sent what the cell was told before. It has the definitions whose records cannot be read any more
+ * A cell's instances and tasks, by ID.
+ * @param sent what the cell was sent before. It supplies the definitions whose records are now unreadable
  */
 function assignmentsOf(
   state: ClusterState,
@@ -135,7 +135,7 @@ function assignmentsOf(
   return wanted;
 }
 
-/** What the record of a key assigns to the cell. Undefined: nothing. */
+/** The assignment that a key's record gives the cell, if any. */
 function itemAt(
   state: ClusterState,
   cellId: CellId,
@@ -150,7 +150,7 @@ function itemAt(
   return isHere ? taskItem(state, key.guid) : undefined;
 }
 
-/** A failed task is named so that the cell keeps its log. Cells of older releases ignore it. */
+/** Includes failed tasks, so that the cell keeps their logs. Older cells ignore them. */
 function taskItem(state: ClusterState, guid: TaskGuid): AssignmentItem | undefined {
   const task = state.tasks.get(guid);
   if (task === undefined) return undefined;

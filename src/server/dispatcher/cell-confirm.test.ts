@@ -1,4 +1,4 @@
-/** Which containers a cell may keep when no assignment names them, and what a restore changes about it. */
+/** Tests which unassigned containers a cell may keep, and how a restore affects that. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { buildDesired } from '../../../test/kit/builders.ts';
 import { cell, cellRequests, netInfo, other, presence, web } from '../../../test/kit/cells/cell-requests.ts';
@@ -24,7 +24,7 @@ import { answerCellRequest } from './cell-requests.ts';
 
 const s = cellRequests();
 
-test('confirm names what is still mine, in every slot, and what cannot be read', async () => {
+test("confirm lists the cell's instances in every slot, and those with unreadable records", async () => {
   await s().put(actualKey(web, 0), encode('actual', s().claimed('i-0')));
   await s().put(actualKey(web, 1), encode('actual', s().claimed('i-1', other, 1)));
   await s().put(
@@ -50,7 +50,7 @@ test('confirm names what is still mine, in every slot, and what cannot be read',
   expect(answer).toEqual({ result: { instances: ['i-0', 'i-2', 'i-3', 'i-5'], tasks: ['t1'] } });
 });
 
-test('confirm names the images that an LRP needs, unless this server may not know all LRPs', async () => {
+test('confirm lists the images that LRPs need, unless the replica may be incomplete', async () => {
   await s().put(desiredKey(web), encode('desired', buildDesired({ image: 'web:1' })));
   const asked = { instances: [], tasks: [], images: ['web:1', 'old:1'] };
   expect(await answerCellRequest(s().contextOf(), 'confirm', asked)).toEqual({
@@ -62,7 +62,7 @@ test('confirm names the images that an LRP needs, unless this server may not kno
   expect(await answer).toEqual({ result: { instances: [], tasks: [], images: undefined } });
 });
 
-test('confirm names the crashed containers whose LRP exists, also when this copy does not know it yet', async () => {
+test('confirm lists crashed containers whose LRP exists, even if the replica is behind', async () => {
   const desired = buildDesired();
   await s().put(desiredKey(web), encode('desired', desired));
   const ref = (guid: string, instanceGuid: string, definition?: string) => ({
@@ -84,7 +84,7 @@ test('confirm names the crashed containers whose LRP exists, also when this copy
     expect(await answerCellRequest(context, 'confirm', asked)).toEqual(answer);
 });
 
-describe('in a store that was restored from an older state', () => {
+describe('after a store restore', () => {
   const asOf = 1_000_000;
   const at = 2_000_000;
   const keepUntil = 9_000_000;
@@ -104,7 +104,7 @@ describe('in a store that was restored from an older state', () => {
     tasks: [{ guid: 't1', attempt: 'a', startedAt: asOf + 1 }],
   };
 
-  test('a task that has ended does not still run, whatever its container is kept for', async () => {
+  test('a finished task is not a stray, even if its container is kept', async () => {
     const [task] = asked.tasks;
     const ended = { instances: [], tasks: [{ ...task, hasEnded: true }], epoch: at };
     expect(await answerCellRequest(s().contextOf(), 'confirm', ended)).toEqual({
@@ -114,7 +114,7 @@ describe('in a store that was restored from an older state', () => {
     expect(s().replica.state.strays.get(cell)?.value.tasks).toEqual([]);
   });
 
-  test('what began after that state was written down is kept and told once, for a time', async () => {
+  test('containers started after the backup are kept for a limited time and logged once', async () => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed('other', other)));
     for (let times = 0; times < 2; times++) {
       const answer = await answerCellRequest(s().contextOf(), 'confirm', asked);
@@ -129,7 +129,7 @@ describe('in a store that was restored from an older state', () => {
     });
   });
 
-  describe('another runs in its place', () => {
+  describe('an unknown container with a replacement', () => {
     const replacement = async (changes: Partial<ActualLrp> = {}): Promise<void> => {
       const { clock } = s();
       const move = start(
@@ -157,7 +157,7 @@ describe('in a store that was restored from an older state', () => {
       );
     });
 
-    test('for ten minutes: it ends, and the journal says why', async () => {
+    test('is stopped once the replacement has run for ten minutes, and the reason is logged', async () => {
       await replacement();
       await s().clock.advance(replacedMs - 1);
       expect(await confirmed()).toEqual(isKept);
@@ -176,27 +176,27 @@ describe('in a store that was restored from an older state', () => {
       ['is not ready', { routable: false }],
       ['is to stop', { retire: { reason: 'moved', since: 1 } }],
       ['goes with its cell, where its data is', { home: other }],
-    ])('and %s: it is kept', async (_name, changes) => {
+    ])('is kept if the replacement %s', async (_name, changes) => {
       await replacement(changes);
       await s().clock.advance(replacedMs);
       expect(await confirmed()).toEqual(isKept);
     });
 
-    test('that belongs to its cell only because its LRP runs on every cell: it ends', async () => {
+    test('is stopped if the replacement is only tied to its cell by a global LRP', async () => {
       await s().put(desiredKey(web), encode('desired', { ...lrp, everyCell: true, cells: [other] }));
       await replacement({ home: other });
       await s().clock.advance(replacedMs);
       expect(await confirmed()).toEqual(ends);
     });
 
-    test('by the word of the backup alone: it is kept', async () => {
+    test('is kept if the replacement is only known from the backup', async () => {
       await replacement();
       await s().put(restoredKey, encode('restored', restored));
       await s().clock.advance(replacedMs);
       expect(await confirmed()).toEqual(isKept);
     });
 
-    test('as the backup says, and its cell has said for ten minutes what it runs: it ends', async () => {
+    test("is stopped ten minutes after the replacement's cell has confirmed the backup's record", async () => {
       await replacement();
       await s().put(restoredKey, encode('restored', restored));
       const saidAt = s().clock.now();
@@ -208,7 +208,7 @@ describe('in a store that was restored from an older state', () => {
       expect(await confirmed()).toEqual(ends);
     });
 
-    test('on a cell that is lost: it is kept', async () => {
+    test("is kept if the replacement's cell is lost", async () => {
       await replacement();
       await s().bbs.commit([{ compare: [], puts: [], deletes: [presenceKey(other)] }], {
         signal: s().life.signal,
@@ -220,14 +220,14 @@ describe('in a store that was restored from an older state', () => {
     test.each([
       ['of another definition', { ...surplus, definition: 'epoch-2/1' }],
       ['that does not say of which definition it is', begun('between', asOf + 1)],
-    ])('of a container %s: it is kept', async (_name, asked) => {
+    ])('is kept if it is a container %s', async (_name, asked) => {
       await replacement();
       await s().clock.advance(replacedMs);
       expect(await confirmed(asked)).toEqual(isKept);
     });
   });
 
-  describe('once a cell has said all that it runs', () => {
+  describe('once a cell has reported all its containers', () => {
     const names = async (instances: readonly object[], more: object = {}): Promise<readonly string[]> => {
       const answer = await answerCellRequest(s().contextOf(), 'confirm', { instances, tasks: [], ...more });
       await s().clock.settle();
@@ -243,7 +243,7 @@ describe('in a store that was restored from an older state', () => {
     const left = (): string[] =>
       (s().replica.state.strays.get(cell)?.value.instances ?? []).map(({ instanceGuid }) => instanceGuid);
 
-    test('that is decided: a second copy that comes later is none of them', async () => {
+    test('a container that is reported later is not kept', async () => {
       await known();
       expect(await names([begun('between', asOf + 1)], all)).toEqual(['between']);
       const flapped = begun('replaced', asOf + 1);
@@ -251,24 +251,24 @@ describe('in a store that was restored from an older state', () => {
       expect(await names([flapped])).toEqual([]);
     });
 
-    test('also when it had none', async () => {
+    test('a later container is not kept even if the cell reported none', async () => {
       expect(await names([], all)).toEqual([]);
       expect(await names([begun('replaced', asOf + 1)], all)).toEqual([]);
     });
 
-    test('what the restored state had there is known to it, whenever it began', async () => {
+    test('a container that the restored state knew is not a stray, whenever it started', async () => {
       await known('old');
       expect(await names([begun('old', asOf - 1), begun('between', asOf + 1)], all)).toEqual(['between']);
     });
 
-    test('what an older cell asks about is kept as before, and nothing is decided by it', async () => {
+    test("an older cell's strays are kept without finalising the list", async () => {
       await known('old');
       expect(await names([begun('one', asOf + 1)])).toEqual(['one']);
       expect(await names([begun('old', asOf - 1), begun('two', asOf + 1)])).toEqual(['two']);
       expect(await names([begun('one', asOf + 1), begun('two', asOf + 1)])).toEqual(['one', 'two']);
     });
 
-    test('it ends with its LRP, and is of interest until it has ended', async () => {
+    test('a stray is stopped when its LRP is removed, and tracked until it has exited', async () => {
       const [one, two] = [begun('one', asOf + 1), begun('two', asOf + 1)];
       expect(await names([one, two], all)).toEqual(['one', 'two']);
       await s().put(strayEndKey(web), encode('strayEnd', { v: 1, guid: web, at }));
@@ -287,12 +287,12 @@ describe('in a store that was restored from an older state', () => {
       ]);
     });
 
-    test('an LRP that was removed before its cell was heard of has none', async () => {
+    test('strays are not kept if their LRP was removed before the cell reported', async () => {
       await s().put(strayEndKey(web), encode('strayEnd', { v: 1, guid: web, at }));
       expect(await names([begun('between', asOf + 1)], all)).toEqual([]);
     });
 
-    test('its news of what was replaced is refused, which stops it at once', async () => {
+    test('a start report for a replaced instance is rejected, which stops it immediately', async () => {
       await names([], all);
       await s().put(actualKey(web, 0), encode('actual', s().claimed('new', other)));
       const started = { ...begun('replaced'), netInfo, containerId: 'c', routable: true };
@@ -300,7 +300,7 @@ describe('in a store that was restored from an older state', () => {
     });
   });
 
-  test('news of what it does not know is not refused, which would stop it', async () => {
+  test('a start report for an unknown container is deferred, because rejecting it would stop the container', async () => {
     const started = { ...begun('between'), netInfo, containerId: 'c', routable: true };
     expect(await s().ask('started', started)).toBe('Unavailable');
     await s().put(actualKey(web, 0), encode('actual', s().claimed('mine')));
@@ -310,7 +310,7 @@ describe('in a store that was restored from an older state', () => {
   });
 });
 
-test('confirm without a quorum answers nothing at all', async () => {
+test('confirm fails without a quorum', async () => {
   s().bbs.setAvailable(false);
   const params = { instances: [{ guid: 'web', index: 0, instanceGuid: 'i' }], tasks: [] };
   expect(await s().ask('confirm', params)).toBe('Unavailable');

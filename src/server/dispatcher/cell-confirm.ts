@@ -1,7 +1,6 @@
 /**
- * A cell asks which of its containers it should keep, when no assignment names them. It stops those that the answer
- * leaves out, so the answer contains everything that is in doubt. After a restore, these are also unknown containers,
- * which model/restored.ts explains.
+ * Tells a cell which of its unassigned containers to keep. The cell stops any that the response omits, so uncertain
+ * ones are always included. After a restore, that covers unknown containers too (see model/restored.ts).
  */
 
 import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
@@ -27,8 +26,8 @@ type Asked = CellRequestParams<'confirm'>;
 type InstanceRef = Asked['instances'][number];
 
 /**
- * Reads exactly these records, from a majority of the servers. A record that cannot be read counts as assigned. So do
- * unknown containers, for a time.
+ * Checks the requested records with a quorum read. Unreadable records are treated as assigned, and so are unknown
+ * containers for a while after a restore.
  */
 export async function confirmClaims(
   context: CellContext,
@@ -75,7 +74,7 @@ export async function confirmClaims(
   };
 }
 
-/** Undefined while this server may not know all LRPs. The cell then removes no image. */
+/** Returns undefined while this server's list of LRPs may be incomplete, so that the cell removes no images. */
 async function confirmImages(context: CellContext, asked: readonly string[]) {
   const { cellId, signal } = context;
   const named = await namedImages(context, asked, signal);
@@ -85,8 +84,8 @@ async function confirmImages(context: CellContext, asked: readonly string[]) {
 }
 
 /**
- * The instance guids of crashed containers whose LRP exists. This server's copy may be a moment old, so what it does not
- * know is read from a majority of the servers.
+ * Returns the instance guids of crashed containers whose LRP still exists. The replica may lag, so missing LRPs are
+ * rechecked with a quorum read.
  */
 async function withLrp(
   { bbs, replica, signal }: CellContext,
@@ -100,7 +99,7 @@ async function withLrp(
   const keys = [...new Set(doubted.map(({ guid }) => desiredKey(guid)))];
   const { records } = keys.length === 0 ? { records: [] } : await bbs.read(keys, { signal });
   const gone = doubted.filter(({ guid, definition }) => {
-    // A restored state may be too old to know the LRP.
+    // The restored state may predate the LRP.
     if (keepsStrays && !strayEnds.has(guid)) return false;
     const slot = slotOf('desired', records[keys.indexOf(desiredKey(guid))]);
     return slot !== 'corrupt' && !isOf(slot?.value, definition);
@@ -109,9 +108,9 @@ async function withLrp(
 }
 
 /**
- * The containers without a record that keep running. The decision is stored before the cell hears of it.
- * @param record the earlier decision
- * @param ordinaryOf the record of an instance's index
+ * Returns the containers that may keep running without a record. The decision is stored before it is sent to the cell.
+ * @param record the previous decision
+ * @param ordinaryOf returns the ordinary record at an instance's index
  */
 async function keepStrays(
   context: CellContext,
@@ -132,15 +131,15 @@ async function keepStrays(
     tasks: tasks.filter((ref) => ref.hasEnded !== true && isIn(ref.attempt, ref.startedAt)),
   };
   const isAll = epoch === restored.at;
-  // Without `epoch` the cell may have more containers. Then an earlier decision stays, or the restored state still has
-  // to say what it knew.
+  // Without `epoch`, the cell's list may be partial. Keep the previous decision, or else carry over the containers
+  // known to the restored state.
   if (!isAll && before !== undefined && before.known === undefined) return kept;
   const after: Strays = {
     v: 1,
     cellId,
     epoch: restored.at,
     ...(isAll ? { saidAt: before?.saidAt ?? clock.now() } : { known: before?.known ?? [] }),
-    // Containers that must stop stay on the list until they have stopped, if the cell reports that.
+    // If the cell sent its full list, containers that must stop stay listed until they have stopped.
     instances: (isAll ? strays : kept.instances).map((ref) => ({
       guid: ref.guid,
       index: ref.index,
@@ -168,7 +167,7 @@ async function keepStrays(
   );
 }
 
-/** Why an unknown container must stop. Undefined: it keeps running. */
+/** Returns the reason an unknown container must stop, or undefined if it may keep running. */
 function whyEnds(
   context: CellContext,
   ref: InstanceRef,
@@ -187,7 +186,7 @@ function whyEnds(
 
 const orUntilReplaced = `, or until a replacement with the same configuration has been running for ${replacedMs / 60_000} minutes`;
 
-/** One line for each container, however often the cell asks. */
+/** Returns one event per newly kept container, so repeated requests add no duplicates. */
 function keptLines(
   { keepUntil }: Restored,
   before: Strays | undefined,
@@ -229,7 +228,7 @@ function endedLines(
   });
 }
 
-/** @param ordinary the record of its index */
+/** @param ordinary the ordinary record at the container's index */
 function isSurplus(
   { replica, clock }: CellContext,
   ref: InstanceRef,
@@ -241,8 +240,8 @@ function isSurplus(
   if (restored === undefined || lrp === undefined || slot === undefined || slot === 'corrupt') return false;
   const { cellId, updatedAt } = slot.value;
   const said = cellId === undefined ? undefined : strays.get(cellId)?.value;
-  // The restore wrote its own record last: what has a later revision was written by who lives now. What has not changed
-  // since runs as the backup says once its cell has said all that it runs: it would have told of an end.
+  // The restore record is written last, so any later revision comes from the live cluster. A record unchanged since the
+  // restore is trusted once its cell has listed all its containers, because the cell would have reported an exit.
   const vouchedAt =
     slot.revision > restored.revision
       ? updatedAt
@@ -250,7 +249,7 @@ function isSurplus(
         ? said.saidAt
         : undefined;
   const isCellPresent = cellId !== undefined && cells.has(cellId);
-  // An update may have given the LRP another definition since.
+  // An update may have changed the LRP's definition since the instance started.
   const definition = definitionOf(lrpOf(replica.state, slot.value) ?? lrp);
   const isOnEveryCell = lrp.everyCell === true && !lrp.placement.sticky;
   const index = { record: slot.value, vouchedAt, isCellPresent, isOnEveryCell, definition };

@@ -1,4 +1,4 @@
-/** Who counts as heard, on a virtual clock: cells that answer, that fall silent, that are between two links. */
+/** Tests reachability on a virtual clock, with responsive, unresponsive and reconnecting cells. */
 import { beforeEach, expect, test } from 'vitest';
 import { type SocketPair, socketPair } from '../../../test/kit/socket-pair.ts';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
@@ -7,7 +7,7 @@ import { CellContactTracker } from './cell-contacts.ts';
 
 const [a, b] = ['a', 'b'] as [CellId, CellId];
 const { signal } = new AbortController();
-/** More than a server that has just started gives its cells. */
+/** Longer than the server's startup grace period. */
 const settledMs = 10_000;
 
 let clock: VirtualClock;
@@ -18,7 +18,7 @@ beforeEach(async () => {
   hearing = new CellContactTracker(clock);
 });
 
-/** Opens a link of each cell once the server is no longer new. */
+/** Connects each cell after the startup grace period. */
 async function links(...cells: CellId[]): Promise<SocketPair[]> {
   await clock.advance(settledMs);
   return cells.map((cellId) => {
@@ -28,7 +28,7 @@ async function links(...cells: CellId[]): Promise<SocketPair[]> {
   });
 }
 
-/** Asks now, and how long the answer took. */
+/** Returns the unreachable cells and how long the check took. */
 async function ask(...cells: CellId[]): Promise<{ unheard: CellId[]; tookMs: number }> {
   const askedAt = clock.now();
   let tookMs = -1;
@@ -40,13 +40,13 @@ async function ask(...cells: CellId[]): Promise<{ unheard: CellId[]; tookMs: num
   return { unheard: await asked, tookMs };
 }
 
-test('cells that answer are heard, and nobody waits', async () => {
+test('reports responsive cells as reachable without waiting', async () => {
   await links(a, b);
   await clock.advance(60_000);
   expect(await ask(a, b)).toEqual({ unheard: [], tookMs: 0 });
 });
 
-test('a cell that says something is not asked for a while, and is heard though it did not answer before', async () => {
+test('a message from a cell marks it reachable and defers the next ping, even after a missed ping', async () => {
   const [pair] = await links(a);
   await clock.advance(60_000);
   pair?.silence();
@@ -57,7 +57,7 @@ test('a cell that says something is not asked for a while, and is heard though i
   expect(await ask(a)).toEqual({ unheard: [], tookMs: 0 });
 });
 
-test('a host without power keeps its link and does not answer: it has half a second, once', async () => {
+test('waits half a second, only once, for a connected but unresponsive host', async () => {
   const [, second] = await links(a, b);
   await clock.advance(60_000);
   second?.silence();
@@ -67,7 +67,7 @@ test('a host without power keeps its link and does not answer: it has half a sec
   expect(await ask(a, b)).toEqual({ unheard: [b], tookMs: 0 });
 });
 
-test('when the link of a silent cell ends, it is no better for that', async () => {
+test('an unresponsive cell stays unreachable after it disconnects', async () => {
   const [pair] = await links(a);
   await clock.advance(60_000);
   pair?.silence();
@@ -79,7 +79,7 @@ test('when the link of a silent cell ends, it is no better for that', async () =
   expect(await ask(a)).toEqual({ unheard: [a], tookMs: 0 });
 });
 
-test('a cell between two links has a moment; with the next it is heard at once', async () => {
+test('a disconnected cell gets a short grace period and is reachable as soon as it reconnects', async () => {
   await links(a);
   hearing.ended(a);
   await clock.advance(200);
@@ -89,7 +89,7 @@ test('a cell between two links has a moment; with the next it is heard at once',
   expect((await ask(a)).unheard).toEqual([]);
 });
 
-test('a cell whose agent said goodbye is not waited for', async () => {
+test('skips the grace period when the agent announced its shutdown', async () => {
   await links(a);
   hearing.ended(a, true);
   expect(await ask(a)).toEqual({ unheard: [a], tookMs: 0 });
@@ -97,7 +97,7 @@ test('a cell whose agent said goodbye is not waited for', async () => {
   expect((await ask(a)).unheard).toEqual([]);
 });
 
-test('a cell that stays present without a link here is heard by another server', async () => {
+test('assumes a cell that stays present without a connection is connected to another server', async () => {
   await links(a);
   hearing.ended(a);
   await clock.advance(11_000);
@@ -106,7 +106,7 @@ test('a cell that stays present without a link here is heard by another server',
   expect((await ask(a)).unheard).toEqual([]);
 });
 
-test('a server that has just started gives its cells four seconds', async () => {
+test('gives cells four seconds to connect after the server starts', async () => {
   expect((await ask(a)).unheard).toEqual([]);
   await clock.advance(3_000);
   expect((await ask(a)).unheard).toEqual([]);
@@ -114,14 +114,14 @@ test('a server that has just started gives its cells four seconds', async () => 
   expect((await ask(a)).unheard).toEqual([a]);
 });
 
-test('a link that ended with a server that has just started counts as with any other', async () => {
+test('the startup grace period does not apply to a cell that has disconnected', async () => {
   hearing.opened(a, socketPair().left);
   hearing.ended(a);
   await clock.advance(1_000);
   expect((await ask(a)).unheard).toEqual([a]);
 });
 
-test('a cell that has left and comes back is new', async () => {
+test('resets the state of a cell that leaves and returns', async () => {
   await links(a);
   hearing.ended(a);
   await clock.advance(5_000);
@@ -129,7 +129,7 @@ test('a cell that has left and comes back is new', async () => {
   expect((await ask(a)).unheard).toEqual([]);
 });
 
-test('who asks may give up', async () => {
+test('the caller can abort the check', async () => {
   const [pair] = await links(a);
   await clock.advance(60_000);
   pair?.silence();

@@ -1,29 +1,32 @@
 /**
- * Which cells this server hears now. The leader asks this before it places something, so that no work goes to a host
- * that has just died. Such a host sends nothing, but its connection seems alive for ten seconds. So cells that were
- * silent lately get a ping and half a second to answer. It costs nothing while nothing is placed.
+ * Tracks which cells this server can reach. The leader checks before placing work, because the connection of a host
+ * that just died looks alive for ten seconds. Cells with no recent traffic are pinged and have half a second to
+ * respond. No pings are sent while there is nothing to place.
  */
 import type { Clock } from '../../base/clock.ts';
 import type { Socket } from '../../base/socket.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 
-/** Limits the pings while something is placed all the time. A ping and its answer take 50 to 100 µs of the server. */
+/** Caps the ping rate during continuous placement. Each round trip costs the server 50 to 100 µs. */
 const pingsPerSecond = 1_000;
 const leastFreshMs = 200;
-/** A cell that does not answer is asked again this often while it is connected. */
+/** Ping interval for a connected but unresponsive cell. */
 const askAgainMs = 1_000;
-/** The wait has steps, and each step reads what arrived. So a busy server does not blame the cells. */
+/**
+ * Wait in steps and process incoming data between them, so a busy server does not mistake its own delay for
+ * unresponsive cells.
+ */
 const stepMs = 50;
 const stepsMax = 10;
-/** A cell without a connection still counts as heard for so long: it may be connecting again. An election takes longer. */
+/** Grace period for a disconnected cell, which may be reconnecting. Shorter than an election. */
 const absentAfterMs = 300;
 /** How long cells need to connect to a server that has just started. */
 export const newServerGraceMs = 4_000;
-/** A cell that is present for so long without a connection here renews its lease at another server, so it is alive. */
+/** A cell that stays present this long without a connection here must be renewing its lease through another server. */
 const livesElsewhereAfterMs = 2 * defaults.presenceTtlMs;
 
-/** A cell that was heard within this time is not asked: 0.2 s with few cells, 1.25 s with 1,250. */
+/** How long after its last message a cell needs no ping: 0.2 s with few cells, 1.25 s with 1,250. */
 function freshMsFor(cellCount: number): Millis {
   return Math.max(leastFreshMs, (1_000 * cellCount) / pingsPerSecond);
 }
@@ -31,7 +34,7 @@ function freshMsFor(cellCount: number): Millis {
 interface Line {
   readonly socket: Socket;
   heardAt: Millis;
-  /** When the ping was sent that has no answer yet. */
+  /** When the outstanding ping was sent. */
   askedAt: Millis | undefined;
 }
 
@@ -39,7 +42,7 @@ export class CellContactTracker {
   readonly #clock: Clock;
   readonly #startedAt: Millis;
   readonly #lines = new Map<CellId, Line>();
-  /** Since when each cell that is present has had no connection here. */
+  /** For each present cell with no connection to this server, when its absence began. */
   readonly #absentSince = new Map<CellId, Millis>();
 
   constructor(clock: Clock) {
@@ -52,7 +55,7 @@ export class CellContactTracker {
     this.#absentSince.delete(cellId);
   }
 
-  /** The cell sent something, so it need not be asked for a while. */
+  /** Records a message from the cell, which defers the next ping. */
   heard(cellId: CellId): void {
     const line = this.#lines.get(cellId);
     if (line === undefined) return;
@@ -60,7 +63,7 @@ export class CellContactTracker {
     line.askedAt = undefined;
   }
 
-  /** @param isGoodbye the agent said that it stops, so it is not just reconnecting */
+  /** @param isGoodbye the agent announced its shutdown, so it is not just reconnecting */
   ended(cellId: CellId, isGoodbye = false): void {
     const silentSince = this.#lines.get(cellId)?.askedAt;
     const now = this.#clock.monotonic();
@@ -68,7 +71,7 @@ export class CellContactTracker {
     this.#absentSince.set(cellId, isGoodbye ? now - absentAfterMs : (silentSince ?? now));
   }
 
-  /** The cells among `present` that are not heard. Throws the reason of the signal. */
+  /** Returns the unreachable cells in `present`. Throws the signal's reason on abort. */
   async unheard(
     present: Iterable<CellId>,
     { signal }: { readonly signal: AbortSignal },
@@ -80,7 +83,10 @@ export class CellContactTracker {
     return new Set([...cells].filter((cellId) => !this.#hears(cellId, now)));
   }
 
-  /** Returns the answers to new pings. For older ones it has waited once already. */
+  /**
+   * Pings the cells that are due. Returns promises for first pings only, since the other cells have already been waited
+   * for.
+   */
   #askAll(cells: ReadonlySet<CellId>): Promise<void>[] {
     const now = this.#clock.monotonic();
     const freshMs = freshMsFor(cells.size);
@@ -116,7 +122,7 @@ export class CellContactTracker {
   #hears(cellId: CellId, now: Millis): boolean {
     const line = this.#lines.get(cellId);
     if (line !== undefined) return line.askedAt === undefined;
-    // Only cells that never connected get extra time after the start of the server.
+    // The startup grace period applies only to cells that have never connected.
     const since = this.#absentSince.get(cellId) ?? Math.max(now, this.#startedAt + newServerGraceMs);
     this.#absentSince.set(cellId, since);
     const absentMs = now - since;

@@ -1,4 +1,4 @@
-/** The report of a cell that a one-shot instance has ended. */
+/** Handles a cell's report that a one-shot instance has exited. */
 
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
 import { type ActualLrp, crash } from '../../model/actual-lrp.ts';
@@ -12,10 +12,10 @@ import { put } from '../write.ts';
 import { briefCause } from './crash-line.ts';
 
 /**
- * Undefined: it is a crash like any other.
+ * Returns undefined if the exit should be handled as a normal crash.
  *
- * @param record the claim of the cell: the ordinary record, or a suspect that nothing has replaced
- * @param old the instance that it is to replace
+ * @param record the cell's claim: the ordinary record, or a suspect with no replacement
+ * @param old the instance being replaced
  */
 export function endingDecision(
   context: CellContext,
@@ -27,7 +27,8 @@ export function endingDecision(
   const lrp = lrpOf(context.replica.state, record.value);
   const ending = endingOf(lrp, crashCause);
   if (ending === undefined || retire !== undefined) return undefined;
-  // The old version keeps running, so it is a server. An update that ends at once must not replace it.
+  // The old version is still running, so this is a long-running service. An update that exits immediately must not
+  // replace it.
   if (lrp?.completes === 'may' && old !== undefined && (old.definition ?? 1) !== definition) return undefined;
   const { cellId } = context;
   const now = context.clock.now();

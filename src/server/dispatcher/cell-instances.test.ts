@@ -1,4 +1,4 @@
-/** What a cell tells of instances: started, crashed, stopped. */
+/** Tests the instance reports that cells send: started, crashed and stopped. */
 import { describe, expect, test } from 'vitest';
 import {
   cell,
@@ -21,7 +21,7 @@ import { commitQueue } from '../cell-commits.ts';
 const s = cellRequests();
 
 describe('started', () => {
-  test('[diego 109, 291] makes the claim RUNNING and writes it into the journal; again changes nothing', async () => {
+  test('[diego 109, 291] marks the claim RUNNING, writes an event and is idempotent', async () => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     expect(await s().ask('started', started())).toBe('');
     expect(await s().actual()).toMatchObject({ state: 'RUNNING', containerId: 'c-1', netInfo });
@@ -48,7 +48,7 @@ describe('started', () => {
   test.each([
     ['another instance guid', 'i-2', cell],
     ['another cell', 'i-1', other],
-  ])('is refused for %s', async (_, instanceGuid, cellId) => {
+  ])('is rejected for %s', async (_, instanceGuid, cellId) => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     expect(await s().ask('started', started(instanceGuid), s().contextOf(cellId))).toBe(
       'ActualLRPCannotBeStarted',
@@ -56,7 +56,7 @@ describe('started', () => {
     expect(await s().actual()).toMatchObject({ state: 'CLAIMED' });
   });
 
-  test('[diego 280] is refused when there is no record', async () => {
+  test('[diego 280] is rejected when there is no record', async () => {
     expect(await s().ask('started', started())).toBe('ActualLRPCannotBeStarted');
   });
 
@@ -65,7 +65,7 @@ describe('started', () => {
     expect(await s().ask('started', started())).toBe('Unavailable');
   });
 
-  test('is right although the replica is behind', async () => {
+  test('succeeds when the replica is stale', async () => {
     const old = createReplica({ bbs: s().bbs, clock: s().clock, log: silentLog });
     const frozen = new AbortController();
     void old.run(frozen.signal);
@@ -76,7 +76,7 @@ describe('started', () => {
     expect(await s().actual()).toMatchObject({ state: 'RUNNING' });
   });
 
-  test('[diego 263] of a suspect is no news until the replacement runs, and refused then', async () => {
+  test('[diego 263] is ignored for a suspect until its replacement runs, then rejected', async () => {
     const suspect = withPresence(s().claimed('i-1'), 'SUSPECT', s().clock.now());
     await s().put(actualKey(web, 0, 'suspect'), encode('actual', suspect));
     await s().put(actualKey(web, 0), encode('actual', s().claimed('i-2', other)));
@@ -88,7 +88,7 @@ describe('started', () => {
     expect(await s().ask('started', started('i-1'))).toBe('ActualLRPCannotBeStarted');
   });
 
-  test('of a replacement ends a suspect that served only when the replacement is ready', async () => {
+  test('removes a routable suspect only once its replacement is ready', async () => {
     const old = { ...s().claimed('i-1'), state: 'RUNNING', routable: true } as const;
     await s().put(
       actualKey(web, 0, 'suspect'),
@@ -102,7 +102,7 @@ describe('started', () => {
     expect(await s().actual('suspect')).toBeUndefined();
   });
 
-  test('of an evacuating one is written to its own record, and refused to none else', async () => {
+  test("updates an evacuating instance's own record and still accepts its replacement", async () => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed('i-1')));
     expect(await s().ask('started', started('i-1'))).toBe('');
     const running = (await s().actual()) as ActualLrp;
@@ -117,7 +117,7 @@ describe('started', () => {
     expect(await s().actual('evacuating')).toMatchObject({ presence: 'EVACUATING' });
   });
 
-  test('hundreds at once go in a few commits', async () => {
+  test('batches hundreds of concurrent reports into a few commits', async () => {
     for (let index = 0; index < 300; index++) {
       await s().put(actualKey(web, index), encode('actual', s().claimed(`i-${index}`, cell, index)));
     }
@@ -136,7 +136,7 @@ describe('started', () => {
     expect(commits).toBeLessThan(5);
   });
 
-  test('said again before it was answered is written once, and both are answered', async () => {
+  test('writes a duplicate in-flight report once and responds to both', async () => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     const written: number[] = [];
     const counted: MemoryBbs = {
@@ -155,14 +155,14 @@ describe('started', () => {
 });
 
 describe('crashed', () => {
-  test('the event has the time of the end, and the record has not', async () => {
+  test('stores the exit time in the event but not in the record', async () => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     await s().ask('crashed', { ...crashed(), crashCause: { code: 'exited', endedAt: 7 } });
     expect([...s().replica.state.events.values()]).toMatchObject([{ cause: { endedAt: 7 } }]);
     expect((await s().actual())?.crashCause).toEqual({ code: 'exited' });
   });
 
-  test('[diego 143, 292] restarts by policy, with the reason in record and journal', async () => {
+  test('[diego 143, 292] applies the restart policy and stores the reason in the record and the event', async () => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     expect(await s().ask('crashed', crashed())).toBe('');
     expect(await s().actual()).toMatchObject({
@@ -180,7 +180,7 @@ describe('crashed', () => {
       'cannot open /etc/mailer.conf\nmailer 3.2',
       { code: 'exited', status: 3, line: 'cannot open /etc/mailer.conf' },
     ],
-  ])('keeps the line that says why only where the output %j does not end with it', async (said, kept) => {
+  ])('stores the error line only if the output %j does not end with it', async (said, kept) => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     const crashCause = { code: 'exited', status: 3, said, line: 'cannot open /etc/mailer.conf' };
     expect(await s().ask('crashed', { ...crashed(), crashCause })).toBe('');
@@ -189,14 +189,14 @@ describe('crashed', () => {
     ]);
   });
 
-  test('[diego 141] is refused for another instance, and not found where there is none', async () => {
+  test('[diego 141] is rejected for a different instance or a missing record', async () => {
     expect(await s().ask('crashed', crashed())).toBe('ResourceNotFound');
     await s().put(actualKey(web, 0), encode('actual', s().claimed('i-2')));
     expect(await s().ask('crashed', crashed())).toBe('ActualLRPCannotBeCrashed');
     expect(await s().actual()).toMatchObject({ state: 'CLAIMED', instanceGuid: 'i-2' });
   });
 
-  test('[diego 264] of a suspect removes the suspect and leaves the replacement alone', async () => {
+  test('[diego 264] removes a crashed suspect and leaves its replacement alone', async () => {
     await s().put(
       actualKey(web, 0, 'suspect'),
       encode('actual', withPresence(s().claimed('i-1'), 'SUSPECT', s().clock.now())),
@@ -207,7 +207,7 @@ describe('crashed', () => {
     expect(await s().actual()).toMatchObject({ state: 'CLAIMED', instanceGuid: 'i-2' });
   });
 
-  test('[diego 244, 247] of an evacuating one removes it and leaves the replacement alone', async () => {
+  test('[diego 244, 247] removes a crashed evacuating instance and leaves its replacement alone', async () => {
     const running = { ...s().claimed('i-1'), state: 'RUNNING' } as const;
     await s().put(
       actualKey(web, 0, 'evacuating'),
@@ -219,7 +219,7 @@ describe('crashed', () => {
     expect(await s().actual()).toMatchObject({ state: 'CLAIMED', instanceGuid: 'i-2' });
   });
 
-  test('of one that was told to stop is the stop, not a crash', async () => {
+  test('treats the exit of a retiring instance as a stop, not a crash', async () => {
     const move = retire(s().claimed(), { code: 'removed' }, s().clock.now());
     await s().put(actualKey(web, 0), encode('actual', move.ok ? move.next : s().claimed()));
     expect(await s().ask('crashed', crashed())).toBe('');
@@ -229,7 +229,7 @@ describe('crashed', () => {
 });
 
 describe('stopped', () => {
-  test('says when it had to be killed', async () => {
+  test('writes an event if the instance had to be killed', async () => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     expect(await s().ask('stopped', { ...stopped(), killedAfterMs: 10_000 })).toBe('');
     expect(s().events()).toEqual([
@@ -237,14 +237,14 @@ describe('stopped', () => {
     ]);
   });
 
-  test('is not taken for done by a server whose copy does not know the record yet', async () => {
+  test('deletes the record even if the replica does not have it yet', async () => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     const old = createReplica({ bbs: s().bbs, clock: s().clock, log: silentLog });
     expect(await s().ask('stopped', stopped(), s().contextOf(cell, old))).toBe('');
     expect(await s().actual()).toBeUndefined();
   });
 
-  test('[diego 248] deletes the evacuating record of that very instance only', async () => {
+  test('[diego 248] deletes an evacuating record only if the instance guid matches', async () => {
     const running = { ...s().claimed('i-1'), state: 'RUNNING' } as const;
     await s().put(
       actualKey(web, 0, 'evacuating'),
@@ -256,7 +256,7 @@ describe('stopped', () => {
     expect(await s().actual('evacuating')).toBeUndefined();
   });
 
-  test('keeps of a sticky index a fresh record that knows its home', async () => {
+  test("resets a sticky instance's record but keeps its home", async () => {
     const move = retire(
       { ...s().claimed(), home: cell, crashCount: 3 },
       { code: 'removed' },
@@ -268,7 +268,7 @@ describe('stopped', () => {
     expect(await s().actual()).not.toHaveProperty('retire');
   });
 
-  test('[diego 108] deletes the record, and is fine when it has gone or is another', async () => {
+  test('[diego 108] deletes the record, and is a no-op if it is missing or does not match', async () => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     expect(await s().ask('stopped', stopped('i-9'))).toBe('');
     expect(await s().actual()).toBeDefined();

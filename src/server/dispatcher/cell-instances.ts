@@ -1,4 +1,4 @@
-/** Reports of cells about instances: started, crashed, stopped. */
+/** Handles the instance reports that cells send: started, crashed and stopped. */
 
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
 import { endedSidecarsText } from '../../api/workloads/sidecar-text.ts';
@@ -68,8 +68,8 @@ export function reportStarted(context: CellContext, params: CellRequestParams<'s
 }
 
 /**
- * A refusal would make the cell stop the container at once. If it may be an unknown container after a restore, the cell
- * should ask about it first.
+ * A rejection makes the cell stop the container immediately. If it could be unknown because of a restore, the cell
+ * should confirm it first.
  */
 function mayBeStray({ replica, cellId, clock }: CellContext, instanceGuid: string): boolean {
   const { restored, strays } = replica.state;
@@ -84,14 +84,14 @@ const inDoubt = (name: string): Decision =>
     ),
   );
 
-/** As in Diego, news about a suspect instance is ignored until its replacement takes over. */
+/** As in Diego, reports about a suspect instance are ignored until its replacement takes over. */
 function decideSuspectStarted(name: string, slots: Slots, suspect: ActualLrp): Decision {
   const { ordinary } = slots;
   if (ordinary === undefined || ordinary === 'corrupt' || !takesOver(ordinary.value, suspect)) return nothing;
   return cannotStart(name, `its replacement is running on ${ordinary.value.cellId}`);
 }
 
-/** It serves until its replacement runs, so changes of its state still count. */
+/** An evacuating instance serves traffic until its replacement runs, so its state changes are still recorded. */
 function decideEvacuatingStarted(
   context: CellContext,
   params: CellRequestParams<'started'>,
@@ -160,11 +160,11 @@ function decideStarted(
   return { kind: 'write', mutation: { compare, puts, deletes: [suspect.key] } };
 }
 
-/** An older server would report them as records that cannot be read. */
+/** An older server would report readiness events as unreadable records. */
 const hasReadinessEvents = ({ replica }: CellContext): boolean =>
   olderServer(replica.state, capabilities.readinessEvents) === undefined;
 
-/** An instance that is about to stop gets no more clients, but nothing is wrong with it. */
+/** Ignores instances that are about to stop: they receive no new traffic, but are not unhealthy. */
 const changesReadiness = (before: ActualLrp, next: ActualLrp): boolean =>
   before.routable !== next.routable && next.retire === undefined && next.turnedAwayAt === undefined;
 
@@ -180,8 +180,8 @@ function describe(lrp: ActualLrp): string {
 }
 
 /**
- * Throws `ActualLRPCannotBeCrashed` when another instance holds the index, and `ResourceNotFound` when there is no
- * record. If the instance was told to stop, its end does not count as a crash.
+ * Throws `ActualLRPCannotBeCrashed` if another instance holds the index, and `ResourceNotFound` if there is no record.
+ * An exit after a stop request is not treated as a crash.
  */
 export function reportCrashed(context: CellContext, params: CellRequestParams<'crashed'>): Promise<void> {
   const name = instanceName(params.guid, params.index);
@@ -237,8 +237,7 @@ export function reportStopped(context: CellContext, params: CellRequestParams<'s
     if (record !== undefined) return removal(context, name, record, killedLine(params));
     return isUnreadable(slots) ? corruptRefusal(name) : nothing;
   };
-  // The cell reports this only once. If an old copy of the state has no such record yet, it would otherwise stay for
-  // ever.
+  // The cell reports a stop only once. Trusting a stale replica that lacks the record would leave it behind forever.
   return settle(context, params, decide, false);
 }
 
@@ -252,7 +251,7 @@ function crashLine({ reason, crashCause }: CellRequestParams<'crashed'>, old: Ac
   };
 }
 
-/** Every stop of this instance takes as long, so the user should know why. */
+/** Explains a forced kill to the user, since every stop of this instance will be just as slow. */
 function killedLine({ killedAfterMs: afterMs }: CellRequestParams<'stopped'>): Told | undefined {
   if (afterMs === undefined) return undefined;
   const message = `was killed: it did not exit within ${spanOf(afterMs)} of the stop signal`;
@@ -266,13 +265,14 @@ function removal(context: CellContext, subject: string, record: Versioned<Actual
   if ((value.home ?? value.completed ?? cellWithData(value)) === undefined || value.presence !== 'ORDINARY') {
     return { kind: 'write', mutation: { compare, puts, deletes: [key] } };
   }
-  // A sticky instance must go back to its volume, and only the record knows where that is. The same holds for what
-  // has completed, or has data in a VOLUME of its image. If it is not wanted any more, the converger deletes the record.
+  // Keep the record: a sticky instance must return to its volume, and only the record has the location. Completed
+  // instances and those with data in an image VOLUME need theirs too. The converger deletes records that are no longer
+  // desired.
   const waiting = { key, value: encode('actual', awaitingHome(value, context.clock.now())) };
   return { kind: 'write', mutation: { compare, puts: [waiting, ...puts] } };
 }
 
-/** The record, if it is the claim of this cell for exactly this instance. */
+/** Returns the record if it is this cell's claim for this exact instance. */
 function claimOf(
   context: CellContext,
   ref: InstanceRef,
@@ -283,9 +283,7 @@ function claimOf(
   return mine ? slot : undefined;
 }
 
-/**
- * @param trustsCache whether this server's copy, which may be old, is enough to decide that nothing needs to be done
- */
+/** @param trustsCache whether the possibly stale replica is enough to decide that the report is a no-op */
 function settle(
   context: CellContext,
   ref: InstanceRef,
@@ -298,7 +296,7 @@ function settle(
     cached() {
       const { actual, corrupt } = context.replica.state;
       const slots = actual.get(ref.guid)?.get(ref.index);
-      // The usual case: all records can be read. Then 250,000 reports need no look-up of keys.
+      // Fast path: with no corrupt records, skip the key lookups, which add up over 250,000 reports.
       if (corrupt.size === 0)
         return { ordinary: undefined, suspect: undefined, evacuating: undefined, ...slots };
       return {

@@ -1,7 +1,6 @@
 /**
- * The connection of one cell to this server. It tells the cell its assignments and answers its requests. It sends one
- * message at a time. While the cell is slow, changes are only noted, and the next message contains all of them. So no
- * queue grows.
+ * One cell's connection to this server. Sends assignments and responds to requests. Updates go out one at a time: while
+ * the cell is slow, changes are merged into the next message, so no queue builds up.
  */
 
 import {
@@ -28,65 +27,66 @@ import { answerCellRequest, type CellAnswer, isInstanceReport } from './cell-req
 import { requestsBehind } from './core/requests.ts';
 import type { ReportQueue } from './report-queue.ts';
 
-/** A cell that takes no message for so long is disconnected, and connects again. */
+/** A cell that does not accept a message within this time is disconnected and has to reconnect. */
 const sendDeadlineMs = 30_000;
-/** How many requests may be open at once. Above this the server stops reading, which slows the cell down. */
+/**
+ * Maximum number of in-flight requests. At the limit the server stops reading, which applies backpressure to the cell.
+ */
 const maxOpenRequests = 1_000;
-/** A cell knows the result of its own report. The server confirms it in the next message, or after this time. */
+/**
+ * A cell already knows the result of its own report, so the confirmation waits for the next message or for this delay.
+ */
 const echoMs = 2_000;
-/** While reports wait for their turn, the confirmation waits too, but not longer than this. */
+/** Maximum delay of the confirmation while the report queue is full. */
 const busyEchoMs = 30_000;
 
 export interface LinkOptions {
   readonly context: CellContext;
   readonly socket: Socket;
-  /** All cells share it. */
+  /** Shared by all cells. */
   readonly reports: ReportQueue;
   readonly clusterId: string;
   readonly server: string;
-  /** How long changes gather before the next message. */
+  /** How long to batch changes before the next message. */
   readonly gatherMs: () => number;
-  /** The cell sent something. */
+  /** Called for every message from the cell. */
   readonly heard: () => void;
-  /** Receives what the cell measures. Absent: the cell is not asked for it. */
+  /** Receives the cell's metrics. If unset, no metrics are requested. */
   readonly figures?: LiveMetrics | undefined;
   readonly edge: EdgeFeed;
   readonly services: {
     /** Sends the list of services until the connection ends. */
     readonly follow: (send: (text: string) => Promise<void>) => Promise<void>;
-    /** The cell says how far the rules of its host are. */
+    /** Called when the cell reports the status of its routing rules. */
     readonly routed: (message: RoutingMessage) => void;
   };
 }
 
-/**
- * Create it only when the server's copy of the state is complete. Otherwise the cell would be told that nothing is
- * assigned to it.
- */
+/** Create only after the replica has loaded. Otherwise the cell would receive an empty assignment list. */
 export class CellLink {
   readonly #options: LinkOptions;
   readonly #context: CellContext;
   readonly #socket: Socket;
   readonly #told: AssignmentTracker;
-  /** Whether the cell has been told everything once. */
+  /** Whether the full assignment list has been sent. */
   #hasFull = false;
   #sentServers = '';
   #isDirty = true;
   /**
-   * Keys of records that changed since the last message. Undefined: any record may have changed. To compare all
-   * assignments at each change took a third of a busy server's time.
+   * Keys of records changed since the last message, or undefined if any may have changed. Comparing all assignments on
+   * every change would take a third of a busy server's time.
    */
   #changed: Set<string> | undefined;
   /** The timer for confirming the cell's own reports. */
   #echo: Timer | undefined;
   #isPumping = false;
-  /** The containers in the last report of all. */
+  /** The containers in the last full metrics report. */
   #measured: string[] = [];
-  /** An order to measure is on its way. The next one comes soon, so a slow cell just misses some. */
+  /** True while a `measure` message is being sent. They repeat often, so a slow cell can skip some. */
   #isOrdering = false;
-  /** The cell has asked for the list of services. */
+  /** Whether the cell has subscribed to the service list. */
   #isFollowing = false;
-  /** Requests whose answer has not been sent. */
+  /** Number of requests still awaiting a response. */
   #openCount = 0;
   #onAnswered: (() => void) | undefined;
   sinkReport: SinkReport | undefined;
@@ -98,13 +98,13 @@ export class CellLink {
     this.#told = new AssignmentTracker(this.#context.cellId);
   }
 
-  /** Something about this cell may have changed: its assignments, or the list of servers. */
+  /** Call when any of the cell's assignments or the server list may have changed. */
   wake(): void {
     this.#changed = undefined;
     this.#tell();
   }
 
-  /** Assignments changed. `keys`: their records. */
+  /** Call when the assignment records at `keys` have changed. */
   wakeFor(keys: ReadonlySet<string>): void {
     for (const key of keys) this.#changed?.add(key);
     if (this.#changed === undefined || this.#told.isNews(this.#context.replica.state, keys)) this.#tell();
@@ -119,7 +119,7 @@ export class CellLink {
     });
   }
 
-  /** The volumes of the cell may have changed. */
+  /** Call when the cell's volumes may have changed. */
   wakeForVolumes(): void {
     this.#tell();
   }
@@ -129,7 +129,7 @@ export class CellLink {
     void this.#pump();
   }
 
-  /** Throws `Unavailable` when the cell has disconnected, or takes no message for too long. */
+  /** Throws `Unavailable` if the cell has disconnected or the send times out. */
   send(message: ServerMessage): Promise<void> {
     return this.#sendText(JSON.stringify(message));
   }
@@ -144,7 +144,7 @@ export class CellLink {
     this.#socket.close(code, reason);
   }
 
-  /** Answers requests until the connection ends. */
+  /** Handles requests until the connection closes. */
   async run(): Promise<void> {
     void this.#pump();
     for await (const data of this.#socket.messages) {
@@ -178,14 +178,14 @@ export class CellLink {
     this.#echo?.cancel();
   }
 
-  /** A cell names its containers only when they have changed. */
+  /** A cell includes its container list only when it has changed. */
   #takeFigures(message: MetricsMessage): void {
     const { of = this.#measured } = message;
     if (message.isAll) this.#measured = of;
     this.#options.figures?.take(this.#context.cellId, { ...message, of }, this.#measure);
   }
 
-  /** The first message asks for the list. */
+  /** The first routing message subscribes the cell to the service list. */
   #takeRouting(message: RoutingMessage): void {
     const { follow, routed } = this.#options.services;
     routed(message);
@@ -217,7 +217,7 @@ export class CellLink {
     this.#openCount += 1;
     const handle = async (waitedMs: number): Promise<void> => {
       const answer = await answerCellRequest(this.#context, message.method, message.params, waitedMs);
-      // A cell that is slow to take its answers must not keep the reports of others waiting.
+      // Not awaited, so a cell that reads responses slowly cannot block other cells' reports.
       void this.#respond(message, answer);
     };
     if (isInstanceReport(message.method)) this.#options.reports.add(handle);
@@ -235,7 +235,7 @@ export class CellLink {
     this.#onAnswered = undefined;
   }
 
-  /** Sends one message after the other while there is something to tell. Only one runs at a time. */
+  /** Sends messages in sequence while changes are pending. Only one loop runs at a time. */
   async #pump(): Promise<void> {
     if (this.#isPumping) return;
     this.#isPumping = true;
@@ -312,7 +312,7 @@ const schemas = {
   sinks: sinkReportSchema,
 } as const;
 
-/** The message, or why it cannot be read. */
+/** Returns the parsed message or an error string. */
 function parseMessage(
   data: string | Uint8Array,
 ): CellMessage | MetricsMessage | RoutingMessage | TrafficMessage | SinkReport | string {

@@ -1,4 +1,4 @@
-/** What every request of a cell has in common, and its presence. */
+/** Tests cell presence and the behaviour common to all cell requests. */
 
 import { describe, expect, test } from 'vitest';
 import { cell, cellRequests, crashed, other, presence, web } from '../../../test/kit/cells/cell-requests.ts';
@@ -19,7 +19,7 @@ import { answerCellRequest, recordConsole } from './cell-requests.ts';
 const s = cellRequests();
 
 describe('presence', () => {
-  test('lives as long as its lease is extended, and no longer', async () => {
+  test('lasts only as long as its lease is renewed', async () => {
     const answer = await answerCellRequest(s().contextOf(), 'register', { presence });
     const { leaseId, revision } = (answer as { result: { leaseId: string; revision: number } }).result;
     await s().clock.advance(defaults.presenceTtlMs - 1);
@@ -31,7 +31,7 @@ describe('presence', () => {
     expect(await s().ask('heartbeat', { leaseId, revision })).toBe('ResourceNotFound');
   });
 
-  test('keeps the values that programs of release 0.2.0 compare', async () => {
+  test('preserves the values that release 0.2.0 compares', async () => {
     const words = cellWords(wordsOf('cells'));
     await answerCellRequest(s().contextOf(), 'register', { presence: { ...presence, ...words } });
     await s().clock.settle();
@@ -40,7 +40,7 @@ describe('presence', () => {
     expect(allCapabilities.filter((one) => !cellKnows(stored, one))).toEqual([]);
   });
 
-  test('that an older request wrote again under its own lease is to be registered again', async () => {
+  test('must be registered again after a delayed request overwrites it under another lease', async () => {
     const register = async () => {
       const answer = await answerCellRequest(s().contextOf(), 'register', { presence });
       return (answer as { result: { leaseId: string; revision: number } }).result;
@@ -52,7 +52,7 @@ describe('presence', () => {
     expect(await s().ask('heartbeat', late)).toBe('');
   });
 
-  test('that an older server may have cut is registered again, once, when the last server is upgraded', async () => {
+  test('is registered again once after the last server upgrades, if an older server may have dropped fields', async () => {
     const server = { v: 1, server: 'a', apiAddress: '', memberId: '', version: '', startedAt: 0 } as const;
     const register = async () => {
       const answer = await answerCellRequest(s().contextOf(), 'register', { presence });
@@ -71,7 +71,7 @@ describe('presence', () => {
     expect(await s().ask('heartbeat', await register())).toBe('');
   });
 
-  test('[diego 265] registers again under the lease it has, or a new one when that has ended', async () => {
+  test('[diego 265] reuses the lease when registering again, or gets a new one if it expired', async () => {
     const first = (await answerCellRequest(s().contextOf(), 'register', { presence })) as never as {
       result: { leaseId: string };
     };
@@ -86,7 +86,7 @@ describe('presence', () => {
     expect(await s().read(presenceKey(cell))).toContain('b-2');
   });
 
-  test("another cell's lease, or the leader's, is not extended", async () => {
+  test("does not renew another cell's lease or the leader's", async () => {
     const join = async (cellId: CellId) => {
       const params = { presence: { ...presence, cellId } };
       const answer = await answerCellRequest(s().contextOf(cellId), 'register', params);
@@ -109,20 +109,20 @@ describe('presence', () => {
     expect(await s().bbs.keepAlive(leaders, { signal: s().life.signal })).toBe(false);
   });
 
-  test('a lease is extended by a server whose copy does not know the presence yet', async () => {
+  test('renews the lease even if the replica does not have the presence yet', async () => {
     const behind = createReplica({ bbs: s().bbs, clock: s().clock, log: silentLog });
     const answer = await answerCellRequest(s().contextOf(), 'register', { presence });
     const { leaseId, revision } = (answer as { result: { leaseId: string; revision: number } }).result;
     expect(await s().ask('heartbeat', { leaseId, revision }, s().contextOf(cell, behind))).toBe('');
   });
 
-  test('[diego 221] of another cell is refused', async () => {
+  test('[diego 221] cannot be registered for another cell', async () => {
     expect(await s().ask('register', { presence: { ...presence, cellId: 'cell-9' } })).toBe('Unauthorized');
     expect(await s().read(presenceKey('cell-9' as CellId))).toBeUndefined();
   });
 });
 
-test('a comparison that fails is tried again on fresh data, a lost answer is settled by asking again', async () => {
+test('a report retried after a lost commit response is not applied twice', async () => {
   await s().put(actualKey(web, 0), encode('actual', s().claimed()));
   s().bbs.failNextCommit('after');
   expect(await s().ask('crashed', crashed())).toBe('Unavailable');
@@ -161,7 +161,7 @@ describe('cell consoles', () => {
     return { clock, written, context, event };
   }
 
-  test('told twice, it is one line', async () => {
+  test('a repeated report produces a single event', async () => {
     const { written, context, event } = fixture();
     await recordConsole(context, event);
     await recordConsole(context, event);
@@ -176,13 +176,13 @@ describe('cell consoles', () => {
     });
   });
 
-  test('a cell whose clock is ahead writes no lines of tomorrow', async () => {
+  test('clamps future timestamps from a cell whose clock is ahead', async () => {
     const { clock, written, context, event } = fixture();
     await recordConsole(context, { ...event, at: clock.now() + 86_400_000 });
     expect(JSON.parse(written[0]?.puts?.[0]?.value ?? '')).toMatchObject({ at: clock.now() });
   });
 
-  test('a cell tells of its own consoles only', async () => {
+  test("rejects events for another cell's console", async () => {
     const { written, context, event } = fixture();
     await expect(recordConsole(context, { ...event, session: 'host.b.x7f3k2' })).rejects.toMatchObject({
       code: 'Unauthorized',

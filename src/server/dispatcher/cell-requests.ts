@@ -1,7 +1,4 @@
-/**
- * Answers the requests of one cell. It checks each request, runs the handler within a deadline, and turns errors into
- * an answer.
- */
+/** Handles a cell's requests: validates each one, runs its handler with a deadline and converts errors to responses. */
 
 import {
   type CellRequestName,
@@ -32,10 +29,10 @@ import { confirmClaims } from './cell-confirm.ts';
 import { reportCrashed, reportStarted, reportStopped } from './cell-instances.ts';
 import { reportTaskCompleted, reportTaskRejected, reportTaskStarted } from './cell-tasks.ts';
 
-// A cell reports who began, joined or ended a console. The key of the event is made from the report, so a
-// repeated report makes no second line.
+// Cells report who opened, joined or closed a console. The event key is derived from the report, so retries create no
+// duplicates.
 
-/** Throws `Unauthorized` for a console of another cell, and the errors of the store. */
+/** Throws `Unauthorized` for another cell's console. Store errors propagate. */
 export async function recordConsole(
   context: CellContext,
   params: CellRequestParams<'consoleEvent'>,
@@ -51,7 +48,7 @@ export async function recordConsole(
       },
     );
   }
-  // If the clock of the cell is ahead, its lines must not lie in the future: they would stay the newest.
+  // Clamp the time in case the cell's clock is ahead. A future event would keep sorting as the newest.
   const at = Math.min(params.at, context.clock.now());
   const line = { v: 1, at, type, subject, message, cellId, actor: by } as const;
   const unique = `${session}-${type.slice('console.'.length)}`;
@@ -103,8 +100,8 @@ export const isInstanceReport = (method: CellRequestName): boolean =>
   method === 'started' || method === 'crashed' || method === 'stopped';
 
 /**
- * A cell may repeat a report because the answer was late. Then both wait for the same result. To handle it twice would
- * make a busy server even slower.
+ * A cell may resend a report when the response is slow. Duplicates share one result, because handling both would slow a
+ * busy server further.
  */
 function settledOnce(
   { reports }: CellContext,
@@ -123,8 +120,8 @@ function settledOnce(
 export type CellAnswer = { readonly result: unknown } | { readonly error: ErrorBody };
 
 /**
- * Runs one request of a cell. Unexpected errors are logged and answered as `Internal`.
- * @param waitedMs how long a report about an instance has waited for its turn
+ * Handles one cell request. Unexpected errors are logged and returned as `Internal`.
+ * @param waitedMs how long an instance report was queued
  */
 export async function answerCellRequest(
   context: CellContext,
@@ -156,10 +153,10 @@ function inTime(
   if (isInstanceReport(method)) {
     // By now the cell has stopped waiting, and will send the report again.
     if (waitedMs >= reportMs) throw late(reportMs)();
-    // The work continues when the answer is late. If the cell repeats the report, it waits for the same result.
+    // The handler keeps running after a timeout, and a resent report shares its result.
     return within(clock, reportMs - waitedMs, late(reportMs), handle(context, method, params));
   }
-  // Heartbeats are many, so they get the cheaper deadline. Their calls to the store end by themselves.
+  // Heartbeats are frequent, so use the cheaper deadline with no abort signal. Their store calls time out on their own.
   if (method === 'heartbeat')
     return within(clock, requestMs, late(requestMs), handle(context, method, params));
   return withDeadline(clock, requestMs, context.signal, late(requestMs), (signal) =>
@@ -167,7 +164,10 @@ function inTime(
   );
 }
 
-/** Runs one method. Its schema and its handler belong together, which the compiler cannot see. */
+/**
+ * Validates the parameters and runs the handler. The cast is needed because the compiler cannot match a schema to its
+ * handler.
+ */
 async function handle<N extends CellRequestName>(context: CellContext, method: N, params: unknown) {
   const parsed = cellRequests[method].params.safeParse(params);
   if (!parsed.success) {
@@ -195,7 +195,7 @@ async function register(context: CellContext, params: CellRequestParams<'registe
     value: encode('presence', { ...presence, leaseId, ...writerMarks }),
     leaseId,
   };
-  // It is written alone: if the lease has ended, the write fails, and so would all others with it.
+  // Not batched: an expired lease would fail every write in the batch.
   const [outcome] = await context.bbs.commit([{ compare: [], puts: [put] }], options);
   if (!outcome?.committed) throw new SkepError('Internal', 'etcd rejected an unconditional write');
   return { leaseId, ttlMs, revision: outcome.revision };
@@ -211,8 +211,8 @@ async function heartbeat(context: CellContext, params: CellRequestParams<'heartb
 }
 
 /**
- * False when the lease has ended, or does not belong to the presence of this cell. Lease numbers can be guessed, so
- * otherwise an attacker could keep the lease of a dead cell or leader alive.
+ * Returns false if the lease has expired or is not this cell's. Lease IDs are guessable, so without the check an
+ * attacker could keep a dead cell's or leader's lease alive.
  */
 async function extendLease(context: CellContext, leaseId: string): Promise<boolean> {
   const { bbs, replica, cellId, signal } = context;
@@ -220,14 +220,14 @@ async function extendLease(context: CellContext, leaseId: string): Promise<boole
   return (isMine || (await storedLease(context)) === leaseId) && (await bbs.keepAlive(leaseId, { signal }));
 }
 
-/** The lease of this cell as the store has it, because this server's copy may be old. */
+/** Reads the cell's lease from the store, because the replica may be stale. */
 async function storedLease({ bbs, cellId, signal }: CellContext): Promise<string | undefined> {
   const { records } = await bbs.read([presenceKey(cellId)], { signal });
   const slot = slotOf('presence', records[0]);
   return slot === undefined || slot === 'corrupt' ? undefined : slot.value.leaseId;
 }
 
-/** Whether the presence is whole, and the one that was written at this revision, as far as this server knows. */
+/** Whether the stored presence is complete and still at `revision`, as far as this server knows. */
 function isPresentAs({ replica, cellId }: CellContext, revision: number): boolean {
   const { cells, revision: known } = replica.state;
   const stored = cells.get(cellId);

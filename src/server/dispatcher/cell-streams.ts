@@ -1,6 +1,6 @@
 /**
- * Streams that a cell was asked to open and has not opened yet. Each one ends here in one of three ways: the cell opens
- * it, refuses it, or is too late.
+ * Tracks streams that a cell has been asked to open. Each stays pending until the cell opens it, rejects it or times
+ * out.
  */
 
 import type { ServerMessage, StreamRequest } from '../../api/cells/cell-protocol.ts';
@@ -11,9 +11,9 @@ import type { Socket } from '../../base/socket.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
 
-/** How many streams one cell may be asked for before it has opened one of them. */
+/** Maximum number of pending streams per cell. */
 const maxWaitingPerCell = 256;
-/** The id must be hard to guess: whoever knows it can answer in place of the cell. */
+/** The ID must be hard to guess, because anyone who knows it can respond in place of the cell. */
 const streamIdLength = 26;
 const noSuchStreamCode = 4404;
 
@@ -25,8 +25,8 @@ interface Waiting {
 
 export interface StreamRoom {
   /**
-   * Asks the cell to open a stream, and resolves with its connection. Throws `Unavailable` when the cell is too late or
-   * disconnects, and `Busy` when too many streams wait.
+   * Asks the cell to open a stream and resolves with its socket. Throws `Unavailable` on timeout or disconnect, and
+   * `Busy` if too many streams are pending.
    */
   open(
     cellId: CellId,
@@ -34,9 +34,9 @@ export interface StreamRoom {
     send: (message: ServerMessage) => Promise<void>,
     signal: AbortSignal,
   ): Promise<Socket>;
-  /** @param dialler the cell that connected, if a certificate proves it */
+  /** @param dialler the connecting cell, if authenticated by certificate */
   accept(streamId: string, socket: Socket, dialler?: string): void;
-  /** The cell has disconnected, so it will open none of its streams. */
+  /** Fails the pending streams of a disconnected cell. */
   abandon(cellId: CellId): void;
 }
 

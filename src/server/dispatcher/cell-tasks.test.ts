@@ -1,4 +1,4 @@
-/** What a cell tells of tasks. */
+/** Tests the task reports that cells send. */
 import { describe, expect, test } from 'vitest';
 import { cell, cellRequests, other } from '../../../test/kit/cells/cell-requests.ts';
 import { silentLog } from '../../base/log.ts';
@@ -31,7 +31,7 @@ describe('tasks', () => {
   };
   const start = (attempt: string) => ({ guid: 't1', attempt });
 
-  test('start once: the same attempt is told yes again, any other no', async () => {
+  test('start is idempotent for the same attempt and rejected for any other', async () => {
     await s().put(key, encode('task', pending()));
     expect(await s().ask('startTask', start('a'))).toBe('');
     expect(await s().ask('startTask', start('a'))).toBe('');
@@ -41,12 +41,12 @@ describe('tasks', () => {
     expect(s().events()).toEqual(['task.started t1: started on cell-1']);
   });
 
-  test('of another cell are not started here', async () => {
+  test('cannot be started by a cell they are not assigned to', async () => {
     await s().put(key, encode('task', pending(other)));
     expect(await s().ask('startTask', start('a'))).toBe('RunningOnDifferentCell');
   });
 
-  test('cancelled meanwhile: neither started from an old replica nor completed', async () => {
+  test('cannot be started or completed after cancellation, even with a stale replica', async () => {
     await s().put(key, encode('task', pending()));
     await s().ask('startTask', start('a'));
     const old = createReplica({ bbs: s().bbs, clock: s().clock, log: silentLog });
@@ -62,7 +62,7 @@ describe('tasks', () => {
     expect(await task()).toMatchObject({ failureReason: cancelReason });
   });
 
-  test('complete with their result, once', async () => {
+  test('completion stores the result and is idempotent', async () => {
     await s().put(key, encode('task', pending()));
     await s().ask('startTask', start('a'));
     const done = { guid: 't1', failed: false, exitCode: 0, result: 'out' };
@@ -73,7 +73,7 @@ describe('tasks', () => {
     expect(s().events().at(-1)).toBe('task.completed t1: completed');
   });
 
-  test('[diego 307] are rejected by the cell that has them, by the attempt it started', async () => {
+  test('[diego 307] can be rejected only by the assigned cell, for the attempt it started', async () => {
     await s().put(key, encode('task', pending()));
     await s().ask('startTask', start('a'));
     const rejection = { guid: 't1', attempt: 'a', reason: 'no image' };
@@ -84,7 +84,7 @@ describe('tasks', () => {
     expect(await s().ask('rejectTask', rejection)).toBe('RunningOnDifferentCell');
   });
 
-  test('unknown: ResourceNotFound', async () => {
+  test('starting an unknown task fails with ResourceNotFound', async () => {
     expect(await s().ask('startTask', start('a'))).toBe('ResourceNotFound');
   });
 });

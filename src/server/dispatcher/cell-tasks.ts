@@ -1,6 +1,6 @@
 /**
- * Reports of cells about tasks: start, complete, reject. A task runs at most once, because its container may be created
- * only after PENDING → RUNNING is stored.
+ * Handles the task reports that cells send: start, complete and reject. A task runs at most once, because its container
+ * is created only after PENDING → RUNNING is stored.
  */
 
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
@@ -34,8 +34,8 @@ export function reportTaskStarted(
 }
 
 /**
- * Throws `InvalidStateTransition` when the task ended before, because it was cancelled or its cell was lost. Then the
- * cell only removes the container.
+ * Throws `InvalidStateTransition` if the task already ended because it was cancelled or its cell was lost. The cell
+ * then just removes the container.
  */
 export function reportTaskCompleted(
   context: CellContext,
@@ -50,7 +50,8 @@ export function reportTaskCompleted(
 }
 
 /**
- * The task failed before its process started. Only the cell that got it may say so, with the attempt that it started.
+ * Records that a task failed before its process started. Only the assigned cell may report this, and only for the
+ * attempt it started.
  */
 export function reportTaskRejected(
   context: CellContext,

@@ -12,7 +12,7 @@ test.each([
   [{ code: 'step-failed', said: 'step fetch failed', line: 'step fetch failed' }, 'step fetch failed'],
   [{ code: 'refused', said: 'no such device' }, 'no such device'],
   [{ code: 'exited', status: 3, said: 'serving' }, 'exit 3: serving'],
-])('the event of %o gives its own reason, and no line of the log in its place', (cause, text) => {
+])('the event for %o shows its own reason instead of an unrelated log line', (cause, text) => {
   const event = { type: 'instance.crashed', message: 'It ended; last output: serving' } as const;
   expect(eventText({ ...event, cause: briefCause(cause, buildActual({})) })).toBe(text);
 });

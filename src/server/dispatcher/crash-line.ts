@@ -1,11 +1,11 @@
-/** The cause in the event of a crash. */
+/** Builds the cause stored in a crash event. */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { type CrashCause, saysOutput } from '../../model/crash-cause.ts';
 import type { EventFacts } from '../../model/event-facts.ts';
 import { lastWords } from '../../model/last-words.ts';
 import type { CellLine } from '../cell-events.ts';
 
-/** Without the output, which is in the message already. With the container, so that its lines can be found. */
+/** Drops the output, which is already in the message, and adds the instance guid so that its logs can be found. */
 export function briefCause(
   cause: CrashCause | undefined,
   { instanceGuid, definition = 1 }: ActualLrp,
@@ -19,6 +19,6 @@ export function briefCause(
       ...brief,
       ...(line === undefined ? { said: lastWords(said.split('\n')).slice(0, 400) } : { line }),
     };
-  // The line that says why is kept only if readers would choose another one.
+  // Store the error line only if it differs from the one readers would derive from the output.
   return line !== undefined && line !== lastWords(said.split('\n')) ? { ...brief, line } : brief;
 }

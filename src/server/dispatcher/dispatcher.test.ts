@@ -42,7 +42,7 @@ afterEach(() => {
   life.abort();
 });
 
-/** A cell's end of a link that keeps what it is told. */
+/** Connects as a cell and records the messages it receives. */
 function dial(cellId: CellId = cell, maxQueued = 64) {
   const pair = socketPair({ maxQueued });
   const { left, right } = pair;
@@ -74,7 +74,7 @@ const desired = (instances = 1) =>
   });
 const guids = (message: Assignments | undefined) => message?.lrps.map((lrp) => lrp.actual.instanceGuid);
 
-test('a link begins with welcome and everything assigned, then hears differences', async () => {
+test('sends a welcome and all assignments on connect, then only changes', async () => {
   follow();
   await put(desiredKey(web), desired());
   await put(actualKey(web, 0), encode('actual', claimed(0)));
@@ -103,7 +103,7 @@ test('a link begins with welcome and everything assigned, then hears differences
   expect(link.assignments()[2]).toMatchObject({ full: false, lrps: [], gone: ['i-0'] });
 });
 
-test('a change of the instance count alone costs a cell nothing', async () => {
+test('sends nothing when only the instance count changes', async () => {
   follow();
   await put(desiredKey(web), desired());
   await put(actualKey(web, 0), encode('actual', claimed(0)));
@@ -113,7 +113,7 @@ test('a change of the instance count alone costs a cell nothing', async () => {
   expect(link.assignments()).toHaveLength(1);
 });
 
-test('before the first snapshot a cell is told nothing; then everything', async () => {
+test('sends nothing until the first snapshot loads, then all assignments', async () => {
   await put(desiredKey(web), desired());
   await put(actualKey(web, 0), encode('actual', claimed(0)));
   const link = dial();
@@ -124,7 +124,7 @@ test('before the first snapshot a cell is told nothing; then everything', async 
   expect(guids(link.assignments()[0])).toEqual(['i-0']);
 });
 
-test('a server that cannot read the store sends its cells away, with the reason', async () => {
+test('disconnects cells with a reason when the store cannot be read', async () => {
   const link = dial();
   await clock.advance(11_000);
   expect(await link.socket.closed).toMatchObject({ code: 4503 });
@@ -132,7 +132,7 @@ test('a server that cannot read the store sends its cells away, with the reason'
   expect(dispatcher.isConnected(cell)).toBe(false);
 });
 
-test('a definition that becomes unreadable takes nothing away from the cell', async () => {
+test('does not unassign instances whose definition becomes unreadable', async () => {
   follow();
   await put(desiredKey(web), desired());
   await put(actualKey(web, 0), encode('actual', claimed(0)));
@@ -145,7 +145,7 @@ test('a definition that becomes unreadable takes nothing away from the cell', as
   expect(link.assignments().flatMap((message) => message.gone)).toEqual([]);
 });
 
-test('a cell that reads slowly gets one difference, not a queue of them', async () => {
+test('merges changes for a slow cell instead of queuing them', async () => {
   follow();
   await put(desiredKey(web), desired());
   const { left, right } = socketPair({ maxQueued: 1 });
@@ -163,7 +163,7 @@ test('a cell that reads slowly gets one difference, not a queue of them', async 
   expect(new Set(assignments.flatMap((m) => guids(m) ?? []))).toEqual(new Set(wanted));
 });
 
-test('servers that come are told to cells that are here', async () => {
+test('notifies connected cells of new servers', async () => {
   follow();
   const link = dial();
   await clock.advance(50);
@@ -179,7 +179,7 @@ test('servers that come are told to cells that are here', async () => {
   expect(link.told.at(-1)).toMatchObject({ type: 'welcome', servers: ['127.0.0.2:7400'] });
 });
 
-test('a newer link of the same cell ends the older one', async () => {
+test('a new connection from the same cell closes the old one', async () => {
   follow();
   const older = dial();
   await clock.advance(50);
@@ -193,7 +193,7 @@ test('a newer link of the same cell ends the older one', async () => {
   expect(dispatcher.isConnected(cell)).toBe(false);
 });
 
-test('requests are answered by id; what is no request ends the link', async () => {
+test('responds to requests by ID and disconnects on a malformed message', async () => {
   follow();
   const link = dial();
   await clock.advance(50);
@@ -206,7 +206,7 @@ test('requests are answered by id; what is no request ends the link', async () =
   expect(await link.socket.closed).toMatchObject({ code: 4400 });
 });
 
-test('while the store is slow, reports wait for their turn until their deadline, and heartbeats pass them', async () => {
+test('queues reports until their deadline while the store is slow, but lets heartbeats through', async () => {
   follow();
   const links = [dial(), dial('cell-2' as CellId)];
   await clock.advance(50);
@@ -233,29 +233,26 @@ test('while the store is slow, reports wait for their turn until their deadline,
 test.each([
   { waiting: 0, afterMs: 2_000 },
   { waiting: reportsAtOnce, afterMs: 30_000 },
-])(
-  'with $waiting reports in work, the result of a report is confirmed after $afterMs ms',
-  async ({ waiting, afterMs }) => {
-    follow();
-    await put(desiredKey(web), desired());
-    await put(actualKey(web, 0), encode('actual', claimed(0)));
-    const [link, busy] = [dial(), dial('cell-2' as CellId)];
-    await clock.advance(50);
-    await put(actualKey(web, 0), encode('actual', { ...claimed(0), state: 'RUNNING' }));
-    vi.spyOn(bbs, 'read').mockReturnValue(new Promise(() => undefined));
-    for (let id = 0; id < waiting; id++) {
-      const params = { guid: 'web', index: id, instanceGuid: 'other' };
-      await busy.socket.send(JSON.stringify({ type: 'request', id, method: 'stopped', params }));
-    }
-    const told = () => link.assignments().at(-1)?.lrps[0]?.actual.state;
-    await clock.advance(afterMs - 100);
-    expect(told()).toBe('CLAIMED');
-    await clock.advance(100);
-    expect(told()).toBe('RUNNING');
-  },
-);
+])('with $waiting reports in progress, confirms a report after $afterMs ms', async ({ waiting, afterMs }) => {
+  follow();
+  await put(desiredKey(web), desired());
+  await put(actualKey(web, 0), encode('actual', claimed(0)));
+  const [link, busy] = [dial(), dial('cell-2' as CellId)];
+  await clock.advance(50);
+  await put(actualKey(web, 0), encode('actual', { ...claimed(0), state: 'RUNNING' }));
+  vi.spyOn(bbs, 'read').mockReturnValue(new Promise(() => undefined));
+  for (let id = 0; id < waiting; id++) {
+    const params = { guid: 'web', index: id, instanceGuid: 'other' };
+    await busy.socket.send(JSON.stringify({ type: 'request', id, method: 'stopped', params }));
+  }
+  const told = () => link.assignments().at(-1)?.lrps[0]?.actual.state;
+  await clock.advance(afterMs - 100);
+  expect(told()).toBe('CLAIMED');
+  await clock.advance(100);
+  expect(told()).toBe('RUNNING');
+});
 
-/** What a cell says that has one container. */
+/** A metrics report from a cell with one container. */
 const report = {
   type: 'figures',
   isAll: true,
@@ -265,7 +262,7 @@ const report = {
   memoryPercent: [125],
 };
 
-test('the figures of a cell are taken, and then it is told what somebody looks at', async () => {
+test("stores a cell's metrics, and only then asks it to measure watched instances", async () => {
   follow();
   const link = dial();
   await clock.advance(50);
@@ -273,7 +270,7 @@ test('the figures of a cell are taken, and then it is told what somebody looks a
   const seen = [{ cellId: cell, instanceGuid: 'i-0' }];
   figures.lookCloser(seen);
   await clock.advance(50);
-  // A cell of an older release sends no metrics, and would disconnect.
+  // An older cell sends no metrics and would disconnect on a `measure` message.
   expect(orders()).toEqual([]);
   await link.socket.send(JSON.stringify(report));
   await clock.advance(50);
@@ -284,7 +281,7 @@ test('the figures of a cell are taken, and then it is told what somebody looks a
   expect(orders()).toEqual([{ type: 'measure', of: ['i-0'], host: false, forMs: 10_000 }]);
 });
 
-test('after a cell has connected again, it is told only when it has sent figures again', async () => {
+test('sends no measure requests to a reconnected cell until it reports metrics again', async () => {
   follow();
   const first = dial();
   await clock.advance(50);
@@ -299,7 +296,7 @@ test('after a cell has connected again, it is told only when it has sent figures
   expect(second.told.filter(({ type }) => type === 'measure')).toEqual([]);
 });
 
-test('figures that cannot be read end the link', async () => {
+test('disconnects on malformed metrics', async () => {
   follow();
   const link = dial();
   await clock.advance(50);
@@ -308,7 +305,7 @@ test('figures that cannot be read end the link', async () => {
   expect(await link.socket.closed).toMatchObject({ code: 4400, reason: expect.stringContaining('cpu') });
 });
 
-test('a stream is joined when the cell dials', async () => {
+test('opens a stream when the cell connects back', async () => {
   follow();
   const link = dial();
   await clock.advance(50);
@@ -321,7 +318,7 @@ test('a stream is joined when the cell dials', async () => {
   expect(await opening).toBe(stream.left);
 });
 
-test('a stream for nobody is closed', async () => {
+test('closes a stream with an unknown ID', async () => {
   const stream = socketPair();
   dispatcher.acceptStream('unknown', stream.left);
   expect(await stream.right.closed).toMatchObject({ code: 4404 });
@@ -330,7 +327,7 @@ test('a stream for nobody is closed', async () => {
 test.each([
   ['has no link', async () => undefined, 0],
   ['does not dial in time', async () => void dial(), 10_001],
-])('a stream fails with Unavailable that names the cell when it %s', async (_, prepare, waitMs) => {
+])('a stream fails with Unavailable, naming the cell, when the cell %s', async (_, prepare, waitMs) => {
   follow();
   await prepare();
   await clock.advance(50);
@@ -343,7 +340,7 @@ test.each([
   await failure;
 });
 
-test('a stream fails at once when the link of its cell ends', async () => {
+test('a stream fails immediately when its cell disconnects', async () => {
   follow();
   const link = dial();
   await clock.advance(50);
@@ -357,7 +354,7 @@ test('a stream fails at once when the link of its cell ends', async () => {
   await failure;
 });
 
-test('closing ends every link and leaves no timer', async () => {
+test('close disconnects every cell and leaves no timers', async () => {
   follow();
   const before = clock.pendingTimers;
   const link = dial();

@@ -1,7 +1,4 @@
-/**
- * The connections between this server and all cells. It keeps one for each cell, tells cells when their assignments
- * change, and connects streams with cells.
- */
+/** Manages this server's cell connections, one per cell. Pushes assignment changes and opens streams to cells. */
 
 import { linkCodes, type StreamRequest } from '../../api/cells/cell-protocol.ts';
 import type { SinkReport } from '../../api/log-sinks/sink-protocol.ts';
@@ -31,14 +28,11 @@ import { ReportQueue } from './report-queue.ts';
 import { RoutingCells } from './routing-cells.ts';
 import { endLeasesOfSilentHosts } from './silent-hosts.ts';
 
-/** Limits the messages to all cells together. Each takes 50 µs of the server. */
+/** Rate limit across all cells. Each message costs the server 50 µs. */
 const messagesPerSecond = 5_000;
 const leastGatherMs = 10;
 
-/**
- * How long changes for one cell gather before they are sent: hardly at all with few cells, a quarter of a second with
- * 1,250.
- */
+/** How long to batch a cell's changes: 10 ms with few cells, 250 ms with 1,250. */
 function gatherMsFor(cellCount: number): number {
   return Math.max(leastGatherMs, (1_000 * cellCount) / messagesPerSecond);
 }
@@ -53,9 +47,9 @@ export interface DispatcherOptions {
   readonly clock: Clock;
   readonly rng: Rng;
   readonly log: Log;
-  /** Receives what a cell says about itself, even when the store cannot save it. */
+  /** Called with each presence a cell reports, even if the store cannot save it. */
   readonly onPresence?: ((presence: CellPresence) => void) | undefined;
-  /** Receives what cells measure. Absent: they are not asked for it. */
+  /** Receives cell metrics. If unset, no metrics are requested. */
   readonly figures?: LiveMetrics | undefined;
 }
 
@@ -178,7 +172,7 @@ class CellDispatcher implements Dispatcher, CellContacts {
     this.#streams.abandon(cellId);
   }
 
-  /** Before the server has read the state, it would tell the cell that nothing is assigned to it. */
+  /** Waits for the replica to load. Until then, the cell would receive an empty assignment list. */
   async #isReady(socket: Socket, log: Log, signal: AbortSignal): Promise<boolean> {
     try {
       await this.#options.replica.waitFor(0, defaults.apiDeadlineMs, signal);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { ReportQueue } from './report-queue.ts';
 
-test('reports begin in their order, two at a time, and know how long they have waited', async () => {
+test('runs reports in order, two at a time, and passes each its wait time', async () => {
   const clock = virtualClock();
   const queue = new ReportQueue(clock, 2);
   const begun: string[] = [];

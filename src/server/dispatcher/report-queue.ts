@@ -1,6 +1,6 @@
 /**
- * Lets a server work on a limited number of reports at a time. When 1,250 cells report at once, the store needs seconds
- * for all of them. If the server began them all, heartbeats would be late and half-done work would fill the heap.
+ * Limits how many reports a server handles concurrently. When 1,250 cells report at once, the store needs seconds to
+ * catch up. Starting them all would delay heartbeats and fill the heap with unfinished work.
  */
 import type { Clock } from '../../base/clock.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -17,7 +17,7 @@ interface Waiting {
 export class ReportQueue {
   readonly #clock: Pick<Clock, 'monotonic'>;
   #room: number;
-  /** The newest is last. */
+  /** Queued reports, newest last. */
   #arrived: Waiting[] = [];
   /** These came before all of `#arrived`. The oldest is last, because `shift` is slow on a long list. */
   #next: Waiting[] = [];
@@ -28,12 +28,12 @@ export class ReportQueue {
     this.#room = atOnce;
   }
 
-  /** A new report would have to wait. */
+  /** Whether a new report would have to wait. */
   get isFull(): boolean {
     return this.#room === 0;
   }
 
-  /** Begins the work now, or after all that came before it. */
+  /** Starts the work now, or queues it in FIFO order. */
   add(work: Work): void {
     if (this.isFull) this.#arrived.push({ work, since: this.#clock.monotonic() });
     else this.#begin(work, 0);

@@ -1,4 +1,4 @@
-/** What a server knows of the rules of its cells, with the dispatcher and fake sockets. */
+/** Tests how a server tracks its cells' routing rules, using the dispatcher and fake sockets. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
 import { recordingLog } from '../../../test/kit/recording-log.ts';
@@ -29,7 +29,7 @@ beforeEach(() => {
 });
 afterEach(() => dispatcher.close());
 
-/** A server that started long ago, unless told. Its store has one service, with one instance. */
+/** Starts a server with one single-instance service and runs it for `ageMs`. */
 async function serve(cells: readonly string[], ageMs = 60_000): Promise<void> {
   replica = stateReplica({ cells: cells.map(routes) });
   replica.write({
@@ -75,7 +75,7 @@ function dial(name: string) {
   };
 }
 
-/** The service changes; returns the revision. */
+/** Changes the service and returns the new revision. */
 async function change(routable: boolean): Promise<number> {
   const netInfo = { address: '10.0.0.1', instanceAddress: '198.19.128.2', ports: [] };
   replica.write({
@@ -85,13 +85,13 @@ async function change(routable: boolean): Promise<number> {
   return replica.state.revision;
 }
 
-test('without hosts that have service addresses, nobody is waited for', async () => {
+test('waits for no host when none supports service addresses', async () => {
   await serve([]);
   replica.put({ cells: ['old'] });
   expect(dispatcher.inForce()).toBe(Number.POSITIVE_INFINITY);
 });
 
-test('the slowest host counts; changes that concern no service are followed at once', async () => {
+test("reports the slowest host's revision, and treats changes that affect no service as applied", async () => {
   await serve(['1', '2']);
   const [one, two] = [dial('1'), dial('2')];
   await one.say(0);
@@ -114,7 +114,7 @@ test('the slowest host counts; changes that concern no service are followed at o
   expect(dispatcher.inForce()).toBe(next);
 });
 
-test('a host that confirms nothing for 10 s holds up nobody, is named, and counts again when it follows', async () => {
+test('stops waiting for a host that is 10 s late and reports it, until it catches up', async () => {
   await serve(['1', '2']);
   const [one, two] = [dial('1'), dial('2')];
   await one.say(0);
@@ -140,7 +140,7 @@ test('a host that confirms nothing for 10 s holds up nobody, is named, and count
   expect(dispatcher.inForce()).toBe(next);
 });
 
-test('after its start a server knows nothing until all hosts have said how far they are, but waits only 4 s', async () => {
+test('waits up to 4 s after startup for all hosts to report their revision', async () => {
   await serve(['1', '2'], 0);
   const one = dial('1');
   await one.say(2);
@@ -159,7 +159,7 @@ test('after its start a server knows nothing until all hosts have said how far t
   expect([told, dispatcher.inForce()]).toEqual([true, 2]);
 });
 
-test('while an agent restarts, the rules of its host stay as they were; a lost cell holds up nobody', async () => {
+test("keeps a host's revision while its agent restarts, but does not wait for a lost cell", async () => {
   await serve(['1', '2']);
   const [one, two] = [dial('1'), dial('2')];
   await one.say(0);
@@ -177,7 +177,7 @@ test('while an agent restarts, the rules of its host stay as they were; a lost c
   expect(dispatcher.inForce()).toBe(replica.state.revision);
 });
 
-test('two neighbours say that a host is silent: all cells hear it, until one of them gets an answer', async () => {
+test('broadcasts that a host is unresponsive when two neighbours report it, until one reaches it again', async () => {
   await serve(['1', '2', '3', '4', '5']);
   const links = ['1', '2', '3', '4', '5'].map(dial);
   for (const link of links) await link.say(0);
@@ -194,7 +194,7 @@ test('two neighbours say that a host is silent: all cells hear it, until one of 
   expect(heard()).toMatchObject({ cells: [{ cell: '4', address: '10.0.0.4' }] });
 });
 
-test('a confirmation that cannot be read ends the link', async () => {
+test('disconnects on a malformed confirmation', async () => {
   await serve(['1']);
   const { socket } = dial('1');
   await socket.send(JSON.stringify({ type: 'routing', revision: 'new', silent: [] }));

@@ -1,6 +1,6 @@
 /**
- * How far the rules of all hosts are. The brain asks this before it stops an instance, so that no host still sends
- * connections there. A cell that does not follow in time holds up nobody.
+ * Tracks the routing revision that each host has applied. The brain checks it before stopping an instance, so that no
+ * host still routes to that instance. Cells that fall too far behind are not waited for.
  */
 
 import type { RoutingMessage } from '../../api/networking/service-list.ts';
@@ -16,11 +16,11 @@ import { newServerGraceMs } from './cell-contacts.ts';
 export const lateAfterMs = 10_000;
 
 interface Follower {
-  /** The list that its rules follow. */
+  /** The revision of the service list that the cell has applied. */
   revision: number;
   epoch: number;
   isConnected: boolean;
-  /** Since when it has confirmed nothing although there is a newer list. */
+  /** When the cell fell behind, or last made progress while behind. */
   behindSince: Millis | undefined;
   isReported: boolean;
 }
@@ -45,7 +45,7 @@ export class RoutingCells {
     this.#startedAt = options.clock.monotonic();
   }
 
-  /** A cell confirms a list. */
+  /** Records that a cell has applied a service list. */
   heard(cellId: CellId, { revision, epoch = 0 }: RoutingMessage): void {
     const { clock, log } = this.#options;
     const before = this.#followers.get(cellId);
@@ -62,14 +62,14 @@ export class RoutingCells {
     this.#tell();
   }
 
-  /** The connection of a cell has ended. Its rules stay. */
+  /** Marks a cell as disconnected. Its rules remain in effect. */
   ended(cellId: CellId): void {
     const cell = this.#followers.get(cellId);
     if (cell !== undefined) cell.isConnected = false;
     this.#forgetAbsent();
   }
 
-  /** The list has a new revision, or is as before in a later state of the store. */
+  /** Call when the service list changes, or is found unchanged at a later store revision. */
   listed(): void {
     const now = this.#options.clock.monotonic();
     for (const cell of this.#followers.values()) {
@@ -79,13 +79,13 @@ export class RoutingCells {
     this.#tell();
   }
 
-  /** Cells came or went. */
+  /** Call when cells join or leave. */
   presenceChanged(): void {
     this.#forgetAbsent();
     this.#tell();
   }
 
-  /** See `RouteWatch` of the brain. */
+  /** See the brain's `RouteWatch`. */
   inForce(): number {
     const { replica, clock, feed } = this.#options;
     const graceMs = this.#startedAt + newServerGraceMs - clock.monotonic();
@@ -107,7 +107,10 @@ export class RoutingCells {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Present cells whose rules do not follow this revision of the store. A host without power lets nobody in. */
+  /**
+   * Returns the present cells that have not applied this store revision. Unresponsive hosts are skipped, since they
+   * accept no connections.
+   */
   behind(revision: number): CellId[] {
     const { replica, feed } = this.#options;
     return [...this.#followers].flatMap(([cellId, cell]) => {
@@ -116,7 +119,7 @@ export class RoutingCells {
     });
   }
 
-  /** Present cells whose rules do not follow the list for 10 s. */
+  /** Returns the present cells that have been behind for 10 s without progress. */
   late(): LateCell[] {
     const now = this.#options.clock.monotonic();
     return [...this.#followers].flatMap(([cellId, cell]) => {
@@ -139,7 +142,7 @@ export class RoutingCells {
   #followedBy(cell: Follower): number {
     const { head, follows } = this.#options.feed;
     if (head === undefined) return cell.revision;
-    // After a restore, revisions begin again.
+    // Revisions start over after a restore.
     if (cell.epoch !== (head.epoch ?? 0)) return 0;
     return this.#isBehind(cell) ? cell.revision : Math.max(cell.revision, follows);
   }
@@ -148,7 +151,7 @@ export class RoutingCells {
     return behindSince !== undefined && this.#options.clock.monotonic() - behindSince >= lateAfterMs;
   }
 
-  /** Looks again when the next cell would be late. */
+  /** Schedules a check for when the next cell would become late. */
   #expect(): void {
     const { clock } = this.#options;
     if (this.#timer !== undefined) return;

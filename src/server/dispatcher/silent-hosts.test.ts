@@ -27,7 +27,7 @@ async function fixture() {
   return { clock, silent, isPresent, beat: () => bbs.keepAlive(leaseId, { signal }) };
 }
 
-test('the lease ends when the host has been silent for three seconds', async () => {
+test('revokes the lease after the host has been unresponsive for three seconds', async () => {
   const { clock, isPresent } = await fixture();
   await clock.advance(2_900);
   expect(await isPresent()).toBe(true);
@@ -35,7 +35,7 @@ test('the lease ends when the host has been silent for three seconds', async () 
   expect(await isPresent()).toBe(false);
 });
 
-test('a host that answers again keeps its whole lease, even if its agent is away', async () => {
+test('a host that responds again keeps its full lease, even if its agent is down', async () => {
   const { clock, silent, isPresent } = await fixture();
   await clock.advance(2_500);
   silent.clear();
@@ -43,7 +43,7 @@ test('a host that answers again keeps its whole lease, even if its agent is away
   expect(await isPresent()).toBe(true);
 });
 
-test('a cell that reaches another server stays, whatever its neighbours say', async () => {
+test('keeps a cell that can reach another server, whatever its neighbours report', async () => {
   const { clock, beat, isPresent } = await fixture();
   for (let beats = 0; beats < 10; beats++) {
     await clock.advance(defaults.heartbeatMs);

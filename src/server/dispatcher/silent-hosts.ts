@@ -1,6 +1,6 @@
 /**
- * Ends the lease of a cell early when its host is gone. The whole lease is for an agent that restarts or stalls. But if
- * the kernel of its host does not answer its neighbours either, there is nothing to wait for.
+ * Revokes a cell's lease early when its host is down. The full TTL allows for an agent that restarts or stalls, but
+ * there is no point in waiting if the host's kernel does not respond to its neighbours either.
  */
 import { type Clock, pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
@@ -18,11 +18,11 @@ interface SilentHostsOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly signal: AbortSignal;
-  /** The cells whose hosts do not answer their neighbours now. */
+  /** The cells whose hosts are not responding to their neighbours. */
   silent(): ReadonlySet<CellId>;
 }
 
-/** Returns a function to call when other hosts may be silent. */
+/** Returns a function to call whenever the set of unresponsive hosts may have changed. */
 export function endLeasesOfSilentHosts(options: SilentHostsOptions): () => void {
   const { bbs, replica, clock, log, signal, silent } = options;
   const watched = new Set<CellId>();
@@ -34,7 +34,7 @@ export function endLeasesOfSilentHosts(options: SilentHostsOptions): () => void 
     const dueAt = clock.monotonic() + defaults.silentHostMs;
     for (let leaseId = leaseOf(cellId); leaseId !== undefined; leaseId = leaseOf(cellId)) {
       try {
-        // The store decides, because the cell may still reach another server.
+        // Check the lease's age in the store, because the cell may still be renewing it through another server.
         const ageMs = clock.monotonic() < dueAt ? 0 : await bbs.leaseAgeMs(leaseId, { signal });
         if (ageMs >= defaults.silentHostMs && leaseOf(cellId) === leaseId) {
           await bbs.revokeLease(leaseId, { signal });

@@ -7,7 +7,7 @@ const full = [{ code: 'disk.full', path: '/x', figure: 0 }];
 const presence = (cellId: string, troubles?: typeof full): CellPresence =>
   ({ cellId, troubles }) as unknown as CellPresence;
 
-/** A copy of the state that one test moves on. */
+/** Creates a fake replica that the test can advance. */
 function world(own: typeof full = []) {
   const cells = new Map<string, { value: CellPresence; revision: number; key: string }>();
   const replica = { state: { cells, revision: 0 } as unknown as ClusterState };
@@ -19,22 +19,22 @@ function world(own: typeof full = []) {
   return { hosts, stored, names: () => hosts.list().map(({ host }) => host) };
 }
 
-test('the own host is told of, also when it is no cell', () => {
+test("reports the server's own host, even if it is not a cell", () => {
   expect(world(full).names()).toEqual(['s']);
   expect(world().names()).toEqual([]);
 });
 
-test('what a cell says counts at once, until the store has newer word of it', () => {
+test("uses a cell's report immediately, until the store has a newer one", () => {
   const { hosts, stored, names } = world();
   stored('c', 5);
   hosts.heard(presence('c', full));
   expect(names()).toEqual(['c']);
-  // It is over, and the cell told another server.
+  // The problem has cleared, and the cell reported that to another server.
   stored('c', 6);
   expect(names()).toEqual([]);
 });
 
-test('the end of a trouble is heard too, though the store still has the old word', () => {
+test("clears a problem on the cell's report while the store still lists it", () => {
   const { hosts, stored, names } = world();
   stored('c', 5, full);
   expect(names()).toEqual(['c']);

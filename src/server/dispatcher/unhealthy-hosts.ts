@@ -1,6 +1,6 @@
 /**
- * What hosts lack now: this server's own host, and the cells. What a cell reports counts at once, even before it is
- * stored. A full disk may be the very reason why it cannot be stored.
+ * Tracks current problems on this server's host and on the cells. Reports take effect before they are stored, because a
+ * full disk may be the very reason they cannot be.
  */
 
 import type { UnhealthyHost } from '../../api/status/status-text.ts';
@@ -11,14 +11,14 @@ import type { Replica } from '../../store/replica.ts';
 
 export interface UnhealthyHostsOptions {
   readonly replica: Pick<Replica, 'state'>;
-  /** The name of this server, and what its own host lacks. */
+  /** This server's name. `own` returns its host's problems. */
   readonly server: string;
   own(): readonly HostProblem[];
 }
 
 export class UnhealthyHosts {
   readonly #options: UnhealthyHostsOptions;
-  /** What cells reported here, with the revision of that moment. A newer record counts more. */
+  /** Reports received by this server, with the store revision at the time. A newer record takes precedence. */
   readonly #heard = new Map<
     CellId,
     { readonly troubles: readonly HostProblem[]; readonly revision: number }
@@ -41,7 +41,7 @@ export class UnhealthyHosts {
       const isNewer = heard !== undefined && heard.revision >= revision;
       const troubles = isNewer ? heard.troubles : (value.troubles ?? []);
       if (value.cellId !== server) hosts.push({ host: value.cellId, troubles });
-      // Only the cell of this host knows these.
+      // Add the problems that only this host's cell can detect.
       else hosts[0] = { host: server, troubles: [...own(), ...troubles.filter(isOfCell)] };
     }
     return hosts.filter(({ troubles }) => troubles.length > 0);

@@ -27,7 +27,7 @@ export const addServersHint =
 
 const showHint = (volume: Volume): string => `for details: skep volume show ${volumeText(volume)}`;
 
-/** Everything that the records alone can tell. */
+/** Returns the first obstacle that can be determined from the records alone. */
 export function recordedObstacle(
   state: ClusterState,
   group: Group,

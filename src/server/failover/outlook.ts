@@ -1,4 +1,4 @@
-/** What a plan says about enabling failover, and the setups that it rejects. */
+/** Plan notes and validation for enabling failover. */
 
 import { permitMs, syncIntervalMs } from '../../api/failover/rules.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';

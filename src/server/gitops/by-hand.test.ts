@@ -1,4 +1,4 @@
-/** What people do beside the commits. */
+/** Tests how manual changes interact with Git deployments. */
 import { expect, test } from 'vitest';
 import { buildService, buildShop } from '../../../test/kit/applications/application-world.ts';
 import { begin, params, shop, url } from '../../../test/kit/applications/follow-fixture.ts';
@@ -9,7 +9,7 @@ import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { presenceKey } from '../../store/core/keys.ts';
 
-test('a rollback of a service in the middle of a commit pauses the following, and says so', async () => {
+test('rolling back a service mid-deployment pauses Git deployments and explains how to resume', async () => {
   const { world, problems } = await begin();
   world.git.push(shop(2));
   await world.until(() => world.lrp('web')?.image === 'web:2');
@@ -20,7 +20,7 @@ test('a rollback of a service in the middle of a commit pauses the following, an
   expect(notes?.join()).toContain('skep app resume shop');
 });
 
-test('a commit that leaves a volume still waits after the application was down', async () => {
+test('a commit that unmounts a volume still needs approval after the application was taken down', async () => {
   const on = (volume: string) =>
     buildShop([buildService('web', { mounts: [{ kind: 'volume', volume, path: '/data' }] })]);
   const { world, push, steer } = await begin(on('data'));
@@ -33,7 +33,7 @@ test('a commit that leaves a volume still waits after the application was down',
   });
 });
 
-test('a new password is no change by hand, because no commit takes it back', async () => {
+test('a new password is not listed as a manual change, since commits do not revert it', async () => {
   const { world, push, view } = await begin();
   const set = (value: string) =>
     world.call('setSecret', { params: { name: 'shop_key' }, query: {}, body: { base64: btoa(value) } });
@@ -45,7 +45,7 @@ test('a new password is no change by hand, because no commit takes it back', asy
   expect((await view())?.byHand).toEqual([]);
 });
 
-test('a cluster that cannot rehearse refuses to follow with rehearsals', async () => {
+test('rejects the rehearse option on a cluster that cannot run rehearsals', async () => {
   const { world, view } = await begin();
   const knows = wordsOf('cells').filter((word) => word !== 'services');
   for (const cellId of ['a', 'b'])
@@ -56,7 +56,7 @@ test('a cluster that cannot rehearse refuses to follow with rehearsals', async (
   expect((await view())?.rehearse).toBe(false);
 });
 
-test('a name becomes a tag only by the order of a person, and then stays one', async () => {
+test('falls back from a branch to a tag only on a manual sync, then keeps using the tag', async () => {
   const { world, view, steer, push } = await begin();
   world.git.delay = async (_signal, { isTag }) => {
     if (!isTag) throw new SkepError('ResourceNotFound', 'no such branch');

@@ -1,4 +1,4 @@
-/** The real handlers, loop, applier and brain on a virtual clock. */
+/** Tests Git deployments with the real handlers, loop, applier and brain on a virtual clock. */
 
 import { expect, test } from 'vitest';
 import { buildService, buildShop } from '../../../test/kit/applications/application-world.ts';
@@ -15,7 +15,7 @@ import { keyOf, volumeKey } from '../../store/core/keys.ts';
 import { rehearsalsOf } from '../rehearsals/records.ts';
 import { isBusy } from './core/view.ts';
 
-test('applies each commit, names it in the history, and writes nothing while nothing is pushed', async () => {
+test('deploys each commit, records it in the history and writes nothing while idle', async () => {
   const { world, push, history, view } = await begin();
   const head = await push(shop(2), 'Update the web');
   expect(world.lrp('web')?.image).toBe('web:2');
@@ -30,7 +30,7 @@ test('applies each commit, names it in the history, and writes nothing while not
   expect([world.state.follows.get('shop')?.revision, world.git.requests.length]).toEqual([before, reads]);
 });
 
-test('a commit for something else leaves changes by hand alone, which are shown until a sync', async () => {
+test('an unrelated commit keeps manual changes, which are listed until a sync reverts them', async () => {
   const { world, push, history, view, steer } = await begin();
   await world.call('startUpdate', {
     params: { guid: 'shop_web' },
@@ -47,7 +47,7 @@ test('a commit for something else leaves changes by hand alone, which are shown 
   expect((await view())?.byHand).toEqual([]);
 });
 
-test('a removal waits for a person, who approves only the plan that they saw', async () => {
+test('a removal needs approval, which applies only to the reviewed plan', async () => {
   const { world, push, problems, approve, settled, history } = await begin(shop(1, 'cron'));
   const head = await push(shop(2));
   expect(head).toMatchObject({ state: 'waiting', text: 'it removes service cron' });
@@ -63,7 +63,7 @@ test('a removal waits for a person, who approves only the plan that they saw', a
   expect(history()[0]?.message).toContain('(approved by ann)');
 });
 
-test('a commit waits if it leaves a volume, or comes from a forced push', async () => {
+test('a commit needs approval if it unmounts a volume or was force-pushed', async () => {
   const mounts = [{ kind: 'volume' as const, volume: 'data', path: '/data' }];
   const withData = (image: string) => buildShop([buildService('web', { image, mounts })]);
   const { world, push } = await begin(withData('web:1'));
@@ -79,7 +79,7 @@ test('a commit waits if it leaves a volume, or comes from a forced push', async 
   expect(await push(withData('web:1'))).toMatchObject({ state: 'applied' });
 });
 
-test('a commit that fails is tried once: not by the next leader, and not with the next commit of its files', async () => {
+test('does not retry a failed commit after a leader change or a commit with the same files', async () => {
   const { world, push, history, problems, settled, steer } = await begin();
   world.badImages.add('web:2');
   world.git.push(shop(2));
@@ -94,7 +94,7 @@ test('a commit that fails is tried once: not by the next leader, and not with th
   expect(await steer('sync')).toMatchObject({ state: 'applied' });
 });
 
-test('the next leader applies a commit whose leader died before the apply', async () => {
+test('a new leader deploys a commit that the old leader died before applying', async () => {
   const { world, settled, history } = await begin();
   const stop = world.server.replica.subscribe((_touched, state) => {
     if (state.follows.get('shop')?.value.head?.state !== 'applying') return;
@@ -108,7 +108,7 @@ test('the next leader applies a commit whose leader died before the apply', asyn
 });
 
 test.each(['application', 'service'])(
-  'a rollback of the %s pauses the following, and says so',
+  'rolling back the %s pauses Git deployments and explains how to resume',
   async (what) => {
     const { world, push, problems, steer } = await begin();
     await push(shop(2));
@@ -132,7 +132,7 @@ test.each(['application', 'service'])(
   },
 );
 
-test('a pause stops a commit that is being fetched; down and a restore of the store pause too', async () => {
+test('pausing stops a commit mid-fetch, and skep down and a cluster restore also pause', async () => {
   const { world, view, steer } = await begin();
   world.git.delay = (signal) => world.server.clock.sleep(3_000, signal);
   world.git.push(shop(2));
@@ -173,7 +173,7 @@ test('a commit does not wait for a restart that was restored with the cluster st
   expect(world.lrp('web')?.image).toBe('web:2');
 });
 
-test('a commit has the rights of a user for its application, and viewers get no text of its files', async () => {
+test("a commit has only its application's user permissions, and viewers see no file contents", async () => {
   const { world, push, view } = await begin();
   const head = await push(
     buildShop([buildService('web', { mounts: [{ kind: 'host', source: '/srv', path: '/a' }] })]),
@@ -188,7 +188,7 @@ test('a commit has the rights of a user for its application, and viewers get no 
   expect(JSON.stringify([await view(), world.server.bbs.store.list('/')])).not.toContain('hunter2');
 });
 
-test('a refusal calls the top of the repository by that name', async () => {
+test('errors refer to the top-level directory as the repository root', async () => {
   const { push } = await begin();
   const head = await push([{ severity: 'refused', file: '.', line: 0, key: '', text: 'no file' }]);
   expect(head).toMatchObject({
@@ -197,7 +197,7 @@ test('a refusal calls the top of the repository by that name', async () => {
   });
 });
 
-test('a repository that is gone becomes a problem, a slow one holds up no other, and a huge one is fetched once', async () => {
+test('reports a missing repository, is not blocked by a slow one and fetches an oversized one only once', async () => {
   const { world, push, problems } = await begin();
   world.git.delay = () => Promise.reject(new SkepError('Unavailable', 'it is gone'));
   await world.until(() => problems().includes('follow.failing'));
@@ -215,7 +215,7 @@ test('a repository that is gone becomes a problem, a slow one holds up no other,
   expect(world.git.requests).toHaveLength(reads);
 });
 
-test('a login stays for its server, goes to no other, and is deleted at the end', async () => {
+test('keeps credentials only for the same Git server and deletes them on unfollow', async () => {
   const { world, settled } = await begin();
   const tokenFor = async (next: string) => {
     await world.call('setFollow', { params, body: { url: next } });
@@ -247,7 +247,7 @@ test('a commit that fails its rehearsal touches nothing, and is rehearsed again 
   expect([world.lrp('web')?.image, rehearsalsOf(world.state).length]).toEqual(['web:2', 3]);
 });
 
-test('one rehearsal serves a commit through an approval, a sync and a new leader', async () => {
+test("reuses a commit's rehearsal across an approval, a sync and a leader change", async () => {
   const { world, push, approve, steer, view } = await begin(shop(1, 'cron'), true);
   await push(shop(2));
   await approve();
@@ -261,7 +261,7 @@ test('one rehearsal serves a commit through an approval, a sync and a new leader
   expect([world.lrp('web')?.image, world.lrp('cron')]).toEqual(['web:2', undefined]);
 });
 
-test('a rehearsal counts for no newer commit, and for none after a pause', async () => {
+test('a rehearsal does not carry over to a newer commit or trigger a deployment after a pause', async () => {
   const { world, push, view } = await begin(shop(1), true);
   const isRehearsing = () => world.state.follows.get('shop')?.value.head?.state === 'rehearsing';
   world.badImages.add('web:3');
@@ -275,7 +275,7 @@ test('a rehearsal counts for no newer commit, and for none after a pause', async
   expect([world.lrp('web')?.image, (await view())?.head]).toEqual(['web:1', undefined]);
 });
 
-test('only a person repeats a migration that has failed', async () => {
+test('rerunning a failed migration needs approval', async () => {
   const withMigration = (run: string, image: string) =>
     buildShop([
       buildService('migrate', { run, completes: 'must', noRestart: true }),
@@ -290,7 +290,7 @@ test('only a person repeats a migration that has failed', async () => {
   expect(await push(withMigration('exit 0', 'web:3'))).toMatchObject({ state: 'applied' });
 });
 
-test('a rollback with the data pauses the following, and its plan says so', async () => {
+test('a rollback with data pauses Git deployments, and its plan warns about it', async () => {
   const mounts = [{ kind: 'volume' as const, volume: 'data', path: '/data' }];
   const withData = (image: string) => buildShop([buildService('web', { image, mounts })]);
   const { world, push, view } = await begin(withData('web:1'));
@@ -307,7 +307,7 @@ test('a rollback with the data pauses the following, and its plan says so', asyn
   expect((await view())?.paused?.cause).toBe('rollback');
 });
 
-test('the loop asks the cells about images: one that only hosts have needs a grant', async () => {
+test('rejects a commit that uses a host-local image without a grant', async () => {
   const { world, push } = await begin();
   await world.call('changeGrants', { params, body: { remove: { images: ['*'] } } });
   expect(await push(shop(2))).toMatchObject({
@@ -316,7 +316,7 @@ test('the loop asks the cells about images: one that only hosts have needs a gra
   });
 });
 
-test('a commit whose rehearsal cannot begin becomes a problem, and goes on when a copy is removed', async () => {
+test("reports a problem when a commit's rehearsal cannot start, and continues once another is removed", async () => {
   const { world, problems, view } = await begin(shop(1), true);
   const keep = () => world.call('startRehearsal', { params, body: { spec: shop(1), keepMs: 3_600_000 } });
   const [{ name: id }] = [await keep(), await keep(), await keep()];
@@ -333,7 +333,7 @@ test('a commit whose rehearsal cannot begin becomes a problem, and goes on when 
   expect(problems()).toEqual([]);
 });
 
-test('a new token keeps the user of the old one, but only on the same git server', async () => {
+test('a new token keeps the previous username, but only on the same Git server', async () => {
   const { world, settled } = await begin();
   const loginFor = async (next: string, token: { user?: string; value: string }) => {
     await world.call('setFollow', { params, body: { url: next, token } });
@@ -348,7 +348,7 @@ test('a new token keeps the user of the old one, but only on the same git server
   });
 });
 
-test('an automatic update is no change by hand', async () => {
+test('an automatic update is not listed as a manual change', async () => {
   const { world, push, view } = await begin();
   const [old, newer] = ['a', 'b'].map((letter) => `sha256:${letter.repeat(64)}`) as [string, string];
   const watchImage = { autoUpdate: '00:00-24:00', everyMs: 60_000 };
@@ -360,7 +360,7 @@ test('an automatic update is no change by hand', async () => {
   expect((await view())?.byHand).toEqual([]);
 });
 
-test('`backup: off` of a commit counts for new volumes, and for the others after an approval', async () => {
+test("a commit's backup setting applies to new volumes immediately and to existing ones after approval", async () => {
   const mounts = [{ kind: 'volume', volume: 'cache', path: '/cache', each: true }] as const;
   const withBackup = (backup: 'off' | 'on') =>
     buildShop([buildService('web', { mounts: [...mounts], instances: 2 })], {

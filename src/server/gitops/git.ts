@@ -1,4 +1,4 @@
-/** What following needs of git. */
+/** The Git operations that Git deployments need. */
 import type { CheckoutAnswer, CheckoutRequest } from '../../api/gitops/checkout.ts';
 
 export interface Login {
@@ -17,15 +17,15 @@ export interface Source extends Login {
 export interface ReadCommit extends CheckoutAnswer {
   readonly commit: string;
   readonly subject: string;
-  /** `true`: the commit `since` is not among those before it, as after a forced push. */
+  /** True if `since` is not an ancestor of this commit, for example after a force push. */
   readonly isRewritten: boolean;
 }
 
-/** Each call has a deadline. It throws `Unavailable` with the reason when the repository does not answer. */
+/** Every call has a deadline, and throws `Unavailable` with the reason if the repository does not respond. */
 export interface Git {
-  /** The commit of the branch or tag. It fetches nothing. Throws `ResourceNotFound` when there is no such name. */
+  /** Resolves the branch or tag to a commit without fetching. Throws `ResourceNotFound` if it does not exist. */
   headOf(source: Source, signal: AbortSignal): Promise<string>;
-  /** Fetches the newest commit, and reads its application. Throws `TooLarge` when another try would not help. */
+  /** Fetches the latest commit and parses its application. Throws `TooLarge` if retrying would not help. */
   read(
     source: Source,
     request: CheckoutRequest,
@@ -33,7 +33,7 @@ export interface Git {
     signal: AbortSignal,
   ): Promise<ReadCommit>;
   hostKeysOf(url: string, signal: AbortSignal): Promise<{ key: string; fingerprint: string }[]>;
-  /** Without a private key it makes one. Throws `InvalidRequest` for one that ssh cannot use. */
+  /** Generates a private key if none is given. Throws `InvalidRequest` if ssh cannot use the given key. */
   keyPair(
     key: string | undefined,
     comment: string,

@@ -1,4 +1,4 @@
-/** Sets up, shows and steers followed repositories. The leader's loop does the work. */
+/** API handlers to configure, inspect and control Git deployments. The leader loop does the deploying. */
 import { seesValues } from '../../api/access.ts';
 import { sourceText } from '../../api/gitops/follow-text.ts';
 import { isSameServer, parseGitUrl } from '../../api/gitops/git-url.ts';
@@ -44,7 +44,7 @@ const scanGitHost: Handler<'scanGitHost'> = async (context, { body: { url } }, {
   return { keys: await gitOf(context).hostKeysOf(url, signal) };
 };
 
-/** @param before the record so far, if it names the same git server */
+/** @param before the existing record, if it is for the same Git server */
 async function accessOf(
   context: ApiContext,
   { params: { name }, body }: HandlerInput<'setFollow'>,
@@ -74,7 +74,7 @@ async function accessOf(
   return { shown: { login: 'key', publicKey, hostKeys }, sealed: { url, key } };
 }
 
-/** A person wants the newest commit compared with what runs. */
+/** The fields set by a user's request to compare the latest commit with the running application. */
 const ordered = ({ rng, replica }: ApiContext) => ({
   turn: randomName(rng),
   isDue: true,
@@ -106,7 +106,7 @@ const setFollow: Handler<'setFollow'> = async (context, input, call) => {
           `a cluster can track at most ${followsMax} repositories`,
           'stop tracking another repository first: skep app unfollow NAME',
         );
-      // The commits of another branch do not come after those of this one.
+      // Keep the commit state only for the same branch, since another branch's commits need not descend from it.
       const { head, current, isTag } =
         stored?.url === settings.url && stored.branch === settings.branch ? stored : ({} as Partial<Follow>);
       const author = { at: context.clock.now(), by: call.actor };
@@ -153,7 +153,7 @@ function refusePaused({ name, paused }: Follow): void {
   });
 }
 
-/** The digest of the commit that waits. */
+/** Returns the digest of the commit awaiting approval. */
 function waitingDigest(follow: Follow): string {
   const { name, head } = follow;
   refusePaused(follow);

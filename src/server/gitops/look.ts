@@ -1,4 +1,4 @@
-/** One look at a repository: from the question for its newest commit to the apply. */
+/** Polls a repository once, from resolving its latest commit to deploying it. */
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import type { CheckoutRequest } from '../../api/gitops/checkout.ts';
 import { headNews, ignoredFilesText } from '../../api/gitops/follow-text.ts';
@@ -34,13 +34,13 @@ import { droppedFromDirectories, takeOverValues, withPersonalValues } from './va
 export interface Looking {
   readonly context: ApiContext;
   readonly call: Call;
-  /** As it was when the look began. */
+  /** The record as of the start of the poll. */
   readonly follow: Follow;
 }
 
 type Found = Omit<Head, 'since'>;
 
-/** Returns the revision of the write. Undefined: a person has given an order meanwhile, and nothing was stored. */
+/** Returns the write's revision. Stores nothing and returns undefined if a user command has intervened. */
 async function save({ context, call, follow }: Looking, change: Partial<Follow>, message?: string) {
   const key = followKey(follow.name);
   const { revision, result } = await write(context, call, [key], ([record]) => {
@@ -52,7 +52,7 @@ async function save({ context, call, follow }: Looking, change: Partial<Follow>,
   return result ? revision : undefined;
 }
 
-/** An order and an approval count until their commit has a result. */
+/** Stores the commit's state. An approval stays valid until the commit has a result. */
 function conclude(looking: Looking, found: Found, more: Partial<Follow> = {}) {
   const { context, follow } = looking;
   const { commit, subject, state, text } = found;
@@ -79,7 +79,7 @@ function baselineNow({ context: { replica }, follow }: Looking): Partial<Follow>
   return { baseline: application && baselineOf(replica.state, application) };
 }
 
-/** Notes how the apply of the commit has ended. */
+/** Records the outcome of the commit's deployment. */
 export async function settle(looking: Looking, head: Head): Promise<void> {
   const { context, follow } = looking;
   const application = context.replica.state.applications.get(follow.name)?.value;
@@ -87,7 +87,7 @@ export async function settle(looking: Looking, head: Head): Promise<void> {
   if (state === 'applying') return;
   if (state === 'lost')
     return void (await save(looking, { head: undefined, isDue: follow.paused === undefined }));
-  // What a person has applied since is no part of the commit.
+  // A later manual deployment must not become the commit's baseline.
   const isLast = application?.history[0].number === head.revision && application?.apply.kind !== 'down';
   const { isDue } = follow;
   await conclude(looking, { ...head, state, text }, { isDue, ...(isLast && baselineNow(looking)) });
@@ -100,7 +100,7 @@ export async function look(looking: Looking): Promise<void> {
   } catch (error) {
     if (call.signal.aborted || (error instanceof SkepError && error.code === 'Fenced')) throw error;
     const text = cleanLine(`server ${context.server} cannot sync the repository: ${messageOf(error)}`, 500);
-    // Git's reasons have times and ports in them.
+    // Ignore digits, because Git errors contain varying times and ports.
     const isKnown = follow.failure?.text.replace(/\d+/g, '') === text.replace(/\d+/g, '');
     if (isKnown && !follow.isDue) return;
     const failure = { since: follow.failure?.since ?? context.clock.now(), text };
@@ -108,7 +108,7 @@ export async function look(looking: Looking): Promise<void> {
   }
 }
 
-/** Only an order of a person turns to a tag. Otherwise a tag could take the place of a deleted branch. */
+/** Falls back to a tag only on a user's request. Otherwise a tag could silently replace a deleted branch. */
 async function findHead(looking: Looking) {
   const { context, call, follow } = looking;
   const ask = async (source: Source) => ({
@@ -168,15 +168,15 @@ async function lookAtHead(looking: Looking): Promise<void> {
 }
 
 /**
- * Without a state, the rehearsal has passed.
- * @param change the files, and what they would replace. When that differs, an earlier result does not count
+ * A result without `state` means the rehearsal passed.
+ * @param change identifies the files and what they would replace; earlier results apply only if it matches
  */
 async function rehearse(
   { context, call, follow }: Looking,
   spec: ApplicationSpec,
   change: string,
 ): Promise<Partial<Pick<Found, 'state' | 'text' | 'rehearsal'>>> {
-  // A `sync` tries a failed commit again, but it joins a rehearsal that has begun.
+  // A `sync` retries a failed commit, but reuses a rehearsal that has already started.
   const begun = rehearsalOf(context.replica.state, follow)?.key;
   const { state, name, text } = await demandRehearsal(context, asUserOf(follow.name, call), {
     application: follow.name,
@@ -234,7 +234,7 @@ async function carryOut(looking: Looking, request: CheckoutRequest, read: Usable
     return void (await conclude(looking, { ...head, commit, subject }));
   const spec = await withPersonalValues(context, read.spec, call.signal);
   const plan = await planOf(context, name, spec, call);
-  // A fetch takes time, and somebody may have begun a change. The basis covers what comes after the plan.
+  // Another change may have started during the fetch. The plan's basis guards against later ones.
   if (isBusy(context.replica.state, name)) return;
   const found = await judge(looking, request, read, plan);
   if (found.state === 'waiting' || found.state === 'refused') return void (await conclude(looking, found));
@@ -248,7 +248,7 @@ async function carryOut(looking: Looking, request: CheckoutRequest, read: Usable
     ));
   const tried = needsRehearsal(follow, plan) ? await rehearse(looking, spec, `${digest} ${plan.basis}`) : {};
   if (tried.state !== undefined) return void (await conclude(looking, { ...found, ...tried }));
-  // It is stored first, so that the next leader knows which commit was tried.
+  // Store the state first, so the next leader knows which commit was attempted.
   const revision = await conclude(looking, { ...found, ...tried, revision: (plan.revision ?? 0) + 1 }, stale);
   if (revision === undefined) return;
   const approved = approval?.digest === digest ? ` (approved by ${personOf(approval.by)})` : '';
@@ -257,7 +257,7 @@ async function carryOut(looking: Looking, request: CheckoutRequest, read: Usable
     basis: plan.basis,
     message: `${shortCommit(commit)} ${subject}${approved}`,
   };
-  // A pause that comes now stops the apply.
+  // The guard stops the deployment if it is paused in the meantime.
   const guarded = { ...call, guards: [{ key: followKey(name), revision }] };
   await applyCommit(context, name, body, asUserOf(name, guarded), commit);
 }

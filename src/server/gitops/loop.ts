@@ -1,4 +1,4 @@
-/** The leader's loop for followed repositories. Each look runs by itself, so a slow repository holds up no other. */
+/** The leader loop for Git deployments. Polls run independently, so a slow repository does not block the others. */
 import { messageOf } from '../../base/core/errors.ts';
 import type { Follow } from '../../model/follow.ts';
 import { gitActor } from '../../model/secret-origin.ts';
@@ -27,9 +27,9 @@ export const follower = leaderLoop({
 function passOf(context: ApiContext, { call, wake }: Term): Pass {
   const { replica, clock, log } = context;
   const going = new Set<string>();
-  /** By application: when its last look ended, on the monotonic clock. */
+  /** When each application's last poll ended, on the monotonic clock. */
   const looked = new Map<string, { readonly at: number; readonly cause: string }>();
-  /** An order and the end of a rehearsal each get a look at once. */
+  /** A user command or a finished rehearsal triggers an immediate poll. */
   const causeOf = (follow: Follow): string => `${follow.turn} ${rehearsalOf(replica.state, follow)?.name}`;
   const waitMsOf = (follow: Follow): number => {
     const last = looked.get(follow.name);

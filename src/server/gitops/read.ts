@@ -1,4 +1,4 @@
-/** Gets the application of the newest commit, and its plan. */
+/** Reads the application from the latest commit and plans its deployment. */
 
 import { createHash } from 'node:crypto';
 import { applicationRoutes } from '../../api/applications/application-routes.ts';
@@ -25,7 +25,10 @@ export function gitOf({ git, server }: ApiContext): Git {
   return git;
 }
 
-/** It is sealed with its URL, so that it never goes to the server of an older or newer record. */
+/**
+ * Credentials are encrypted together with their URL, so they are never sent to a different Git server after the record
+ * changes.
+ */
 export type SealedLogin = Login & { readonly url: string };
 
 export async function loginOf(context: ApiContext, { name, url }: Follow, signal: AbortSignal) {
@@ -65,13 +68,13 @@ export const digestOf = (spec: ApplicationSpec): string =>
 export const applyRequestOf = (spec: ApplicationSpec) =>
   applicationRoutes.planApplication.body.parse({ spec });
 
-/** Whoever asks, a commit has only the rights of a user for its application. */
+/** A commit has only the permissions of a user scoped to its application, regardless of the caller. */
 export async function planOf(context: ApiContext, name: string, spec: ApplicationSpec, call: Call) {
   const limited = asUserOf(name, call);
   return await planAnswer(context, await prepareFor(context, name, applyRequestOf(spec), limited), limited);
 }
 
-/** The record must stay small. */
+/** Truncates the details to keep the record small. */
 export const detailsOf = (lines: readonly string[]): string[] =>
   someLines(lines, 12).map((line) => cleanLine(line, 600));
 
@@ -80,7 +83,7 @@ export function placeText(file: string, line: number): string {
   return line === 0 ? file : `${file}:${line}`;
 }
 
-/** Refusals come first. */
+/** Lists errors before warnings. */
 export const findingLines = ({ findings }: CheckoutAnswer): string[] =>
   (['refused', 'warning'] as const).flatMap((wanted) =>
     findings

@@ -1,4 +1,4 @@
-/** A followed application is its commit, plus the values that a person gave the cluster. */
+/** Tests how a commit is combined with the values that users stored in the cluster. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -27,7 +27,7 @@ function directoryWith(files: Files): string {
   return root;
 }
 
-/** For the real reader. Without a mount it does not wait for the disk, which a virtual clock would overtake. */
+/** Builds a commit for the real reader. Without mounts it awaits no disk I/O, which the virtual clock would outrun. */
 function commit(compose: string, env?: string) {
   const root = directoryWith(filesOf(compose, env));
   return (request: CheckoutRequest) => readCheckout({ ...request, root, links: [] });
@@ -41,7 +41,7 @@ describe('the first commit', () => {
     [1, false, 'applied'],
     [2, false, 'waiting'],
     [2, true, 'applied'],
-  ])('with web:%i in place of web:1, and --yes %s, is %s', async (tag, approvesFirst, state) => {
+  ])('with web:%i replacing web:1 and --yes %s is %s', async (tag, approvesFirst, state) => {
     const { world, follow, push } = await beforeFollowing();
     await world.up(shop(1));
     world.git.push(shop(tag));
@@ -60,7 +60,7 @@ describe('the first commit', () => {
     ],
     [optional, 'DB_PASSWORD=hunter2x\nMODE=live', 'it drops DB_PASSWORD, MODE from web'],
     [web('environment: [EMPTY]'), 'EMPTY=', 'it drops EMPTY from web'],
-  ])('of %s waits for what git ignores, also with --yes', async (compose, env, reason) => {
+  ])('of %s needs approval to drop Git-ignored values, even with --yes', async (compose, env, reason) => {
     const { world, follow, approve, settled } = await beforeFollowing();
     await world.up(byHand(compose, env));
     world.git.push(commit(compose));
@@ -69,7 +69,7 @@ describe('the first commit', () => {
     expect((await settled())?.state).toBe('applied');
   });
 
-  test('with a missing env file is refused, and its way out changes nothing', async () => {
+  test('is rejected if an env file is missing, and the suggested fix causes no redeploy', async () => {
     const { world, follow, push, history } = await beforeFollowing();
     await world.up(byHand(web('env_file: .env'), 'DB_PASSWORD=hunter2x'));
     world.git.push(commit(web('env_file: .env')));
@@ -78,7 +78,7 @@ describe('the first commit', () => {
     expect(history()).toHaveLength(1);
   });
 
-  test('waits for a file that git ignores in a mounted directory', async () => {
+  test('needs approval if a mounted directory lacks a Git-ignored file', async () => {
     const withConf = async (files: Files) => {
       const conf = await itemAt(directoryWith(files), new AbortController().signal);
       return specOf(translated(web('volumes: ["./conf:/conf:ro"]'), { disk: { conf } }));
@@ -89,14 +89,14 @@ describe('the first commit', () => {
     expect(await follow({ approvesFirst: true })).toMatchObject(waits('it is missing users in /conf'));
   });
 
-  test('of another branch is no beginning', async () => {
+  test('after a branch switch needs no approval', async () => {
     const { world, follow } = await begin();
     world.git.push(shop(2));
     expect((await follow({ branch: 'live' }))?.state).toBe('applied');
   });
 });
 
-test('a later commit waits if it drops what skep up has brought since, and not if it removes its own line', async () => {
+test('a later commit needs approval to drop a value set by skep up, but not one from an earlier commit', async () => {
   const { world, push } = await begin();
   await world.up(byHand(optional, 'DB_PASSWORD=hunter2x'));
   expect(await push(commit(optional))).toMatchObject(waits('it drops DB_PASSWORD from web'));
@@ -104,7 +104,7 @@ test('a later commit waits if it drops what skep up has brought since, and not i
   expect((await push(commit(web(''))))?.state).toBe('applied');
 });
 
-test.each(['', ':ro'])('a commit waits if a file that is mounted%s has vanished', async (mode) => {
+test.each(['', ':ro'])('a commit needs approval if the file for a bind mount%s is missing', async (mode) => {
   const compose = web(`volumes: ["./config.yml:/config.yml${mode}"]`);
   const { push } = await begin(specOf(translated(compose, { disk: { 'config.yml': fileItem('a') } })));
   expect(await push(specOf(translated(compose)))).toMatchObject(
@@ -149,7 +149,7 @@ test.each([
   }
 });
 
-test('the status names a changed directory until somebody has refilled its volume', async () => {
+test('the status reports a changed directory until its volume is refilled', async () => {
   const withConf = (letter: string) =>
     specOf(
       translated(web('volumes: ["./conf:/conf"]'), { disk: { conf: directoryItem(letter.repeat(64)) } }),

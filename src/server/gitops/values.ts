@@ -1,4 +1,4 @@
-/** The values that a commit gets from the cluster: those that a person gave, and none of an earlier commit. */
+/** The values a commit inherits from the cluster: those set by a user, never those from an earlier commit. */
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { cleanLine } from '../../base/core/clean-text.ts';
 import { someOf } from '../../base/core/text.ts';
@@ -14,7 +14,7 @@ import type { ApiContext, Call } from '../context.ts';
 import { noteOrigin } from '../secrets/origin.ts';
 import { readValue } from '../secrets/values.ts';
 
-/** @param earlier what it uses stays in the list, so that a lost right gives a refusal and not a default */
+/** @param earlier its secrets stay listed, so a revoked grant causes an error instead of a fallback to the default */
 export function storedVariables(
   state: ClusterState,
   name: string,
@@ -36,7 +36,7 @@ export function storedVariables(
     .filter((variable) => /^(?!COMPOSE_)[A-Za-z_]\w*$/.test(variable));
 }
 
-/** Where an earlier commit has replaced a person's value and this one gives none, the person's returns. */
+/** Restores a user's value if an earlier commit overwrote it and this commit sets none. */
 export async function withPersonalValues(
   context: ApiContext,
   spec: ApplicationSpec,
@@ -56,7 +56,10 @@ export async function withPersonalValues(
   return { ...spec, secrets };
 }
 
-/** `skep up` in a checkout also stores the values that are in git. A commit that has the same value shows which. */
+/**
+ * `skep up` in a checkout also stores values that are in Git. Marks them as coming from Git once a commit has the same
+ * value.
+ */
 export async function takeOverValues(
   context: ApiContext,
   call: Call,
@@ -67,7 +70,7 @@ export async function takeOverValues(
   for (const one of spec.secrets) {
     if (one.kind !== 'secret' || one.base64 === undefined || changed.has(secretText(one))) continue;
     const newest = secretOf(context.replica.state, one)?.versions[0];
-    // Each version of an apply has `skips`.
+    // Every version written by a deployment has `skips`.
     if (newest?.skips !== undefined && newest.origin === undefined && newest.by !== gitActor)
       await noteOrigin(context, call, one, { number: newest.number, origin: 'commit' });
   }

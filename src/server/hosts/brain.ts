@@ -1,4 +1,4 @@
-/** The settings of the brain, and rebalances. */
+/** Handlers for brain settings and rebalancing. */
 
 import type { SettingsChange } from '../../api/cells/cell-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -17,7 +17,7 @@ const getSettings: Handler<'getSettings'> = async (context, _input, call) => {
   return state.settings?.value ?? defaultBrainSettings;
 };
 
-/** Changes the given fields. The others stay as they are. */
+/** Changes only the given fields. */
 const updateSettings: Handler<'updateSettings'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
   const { revision, result } = await write(context, call, [settingsKey], ([record]) => {
@@ -37,7 +37,7 @@ const updateSettings: Handler<'updateSettings'> = async (context, { body }, call
   return { revision, settings: result };
 };
 
-/** All addresses would change, and programs remember them. */
+/** Changing the range would change every service address, which programs may have cached. */
 function refuseOtherRange(state: ClusterState, range: string): void {
   refuseOlderHosts(state, capabilities.definitions, 'a custom address range');
   const [first] = state.services.keys();
@@ -55,13 +55,13 @@ function changed(before: BrainSettings, change: SettingsChange, now: Millis): Br
   const { stormConfirmForMs, ...plain } = change;
   const given = Object.fromEntries(Object.entries(plain).filter(([, value]) => value !== undefined));
   const { requestWaitSeconds, ...others } = { ...before, ...given };
-  // Without this field an older release can read the record.
+  // Omit the default value, so that older releases can read the record.
   const isDefault = requestWaitMsOf({ ...others, requestWaitSeconds }) === requestWaitMsOf(others);
   const next = isDefault ? others : { ...others, requestWaitSeconds };
   return stormConfirmForMs === undefined ? next : { ...next, stormConfirmedUntil: now + stormConfirmForMs };
 }
 
-// The plan of a rebalance is made here and stored. The brain then makes a few moves at a time.
+// A rebalance is planned and stored here. The brain then carries out a few moves at a time.
 
 /** Writes nothing when no move would help. Throws `ResourceConflict` while another rebalance is in progress. */
 const rebalance: Handler<'rebalance'> = async (context, { body }, call) => {

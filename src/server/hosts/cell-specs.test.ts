@@ -39,7 +39,7 @@ const events = () =>
 const params = { id: a };
 
 describe('cordon', () => {
-  test('is set with who and why, shown with the cell, told in the journal, and taken back', async () => {
+  test('records the user and reason, appears in the cell view and event log, and can be undone', async () => {
     await server.client.call('cordonCell', { params, body: { reason: 'noises' } }, limits);
     expect(specOf()?.cordon).toMatchObject({ by: expect.stringContaining('uid'), reason: 'noises' });
     const view = await server.client.call('getCell', { params }, limits);
@@ -53,7 +53,7 @@ describe('cordon', () => {
     await server.client.call('uncordonCell', { params }, limits);
     expect(events()).toHaveLength(2);
   });
-  test('of an unknown cell is refused, with the name that was meant', async () => {
+  test('rejects an unknown cell', async () => {
     const id = 'aa' as CellId;
     const error = await refusal(server.client.call('cordonCell', { params: { id }, body: {} }, limits));
     expect(error).toMatchObject({ code: 'ResourceNotFound', message: 'host "aa" not found' });
@@ -61,7 +61,7 @@ describe('cordon', () => {
 });
 
 describe('drain', () => {
-  test('has a deadline of an hour unless told, or none, and survives a cordon', async () => {
+  test('has an optional deadline that defaults to an hour, and preserves an existing cordon', async () => {
     await server.client.call('cordonCell', { params, body: {} }, limits);
     await server.client.call('drainCell', { params, body: { reason: 'disk' } }, limits);
     const { at, deadlineAt } = specOf()?.drain ?? { at: 0 };
@@ -129,7 +129,7 @@ describe('drain', () => {
     expect(seen).toEqual(['1 ORDINARY', '1 EVACUATING', '2 ORDINARY', '2 EVACUATING', '3 EVACUATING']);
   });
 
-  test('a few at a time tells who waits for a turn, and how long the rest takes at the pace so far', async () => {
+  test('with limited parallelism, shows queued instances and estimates the remaining time', async () => {
     const at = Date.now() - 30_000;
     await seed({
       desired: [buildDesired({ instances: 3 })],
@@ -151,7 +151,7 @@ describe('drain', () => {
     expect(view.remainingMs).toBeGreaterThanOrEqual(60_000);
   });
 
-  test('without a pace yet, or with nothing that can move, promises no time', async () => {
+  test('gives no time estimate when nothing can move', async () => {
     const waits = buildActual({
       index: 0,
       state: 'UNCLAIMED',
@@ -162,7 +162,7 @@ describe('drain', () => {
     expect((await server.client.call('getDrain', { params }, limits)).remainingMs).toBeUndefined();
   });
 
-  test('is refused when something fits nowhere else, cells that go together counted; --anyway and force go on', async () => {
+  test('is rejected if an instance fits on no remaining cell, unless --anyway or force is set', async () => {
     const big = buildDesired({ memoryMb: 600 });
     await seed({ desired: [big], actual: [buildActual({ state: 'RUNNING', cellId: 'a' })] });
     const drain = (body: object) => server.client.call('drainCell', { params, body }, limits);
@@ -183,7 +183,7 @@ describe('drain', () => {
     expect(specOf()?.drain?.force).toBe(true);
   });
 
-  test('of a cell that is away is set for its return', async () => {
+  test('can be set on a cell that is down', async () => {
     await seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'away' })] });
     const id = 'away' as CellId;
     await server.client.call('drainCell', { params: { id }, body: {} }, limits);
@@ -198,7 +198,7 @@ describe('drain', () => {
 });
 
 describe('settings', () => {
-  test('change what is named and nothing else, with a line in the journal', async () => {
+  test('updates only the given fields and logs an event', async () => {
     const before = await server.client.call('getSettings', {}, limits);
     expect(before).toMatchObject({ maxStarting: 0, preemption: false });
     await server.client.call('updateSettings', { body: { maxStarting: 9 } }, limits);
@@ -215,7 +215,7 @@ describe('settings', () => {
     await server.client.call('updateSettings', { body: { preemption: true } }, limits);
     expect(events()).toHaveLength(2);
   });
-  test('a confirmed loss lasts from now on', async () => {
+  test('confirming a loss sets an expiry time', async () => {
     const { settings } = await server.client.call(
       'updateSettings',
       { body: { stormConfirmForMs: 60_000 } },
@@ -223,7 +223,7 @@ describe('settings', () => {
     );
     expect(settings.stormConfirmedUntil).toBeGreaterThan(0);
   });
-  test('refuse what is none', async () => {
+  test('rejects an invalid value', async () => {
     const body = { maxStarting: -1 };
     expect(await refusal(server.client.call('updateSettings', { body }, limits))).toMatchObject({
       code: 'InvalidRequest',
@@ -236,7 +236,7 @@ describe('labels', () => {
   const label = (body: { set?: Record<string, string>; remove?: string[] }) =>
     server.client.call('labelCell', { params, body }, limits);
 
-  test('are set and removed one by one, and outlive a cordon', async () => {
+  test('are set and removed individually, and survive a cordon', async () => {
     await seed({
       cells: [
         buildCell('a', { knows: [newFields], labels: { rack: 'r1' } }),
@@ -253,7 +253,7 @@ describe('labels', () => {
     expect(specOf()).toBeUndefined();
   });
 
-  test('wait for older hosts, as constraints, health checks and shared networks do', async () => {
+  test('require upgraded hosts, like constraints, health checks and shared networks', async () => {
     await seed({ cells: [buildCell('b', { knows: undefined })] });
     await expect(label({ set: { disk: 'ssd' } })).rejects.toThrow('older Skep version');
     for (const more of [

@@ -214,7 +214,7 @@ export async function changeSpec(
   return { revision };
 }
 
-/** A cell that is away can be cordoned or drained too. This counts when it comes back. */
+/** A cell that is down can also be cordoned or drained, which takes effect when it returns. */
 export function isKnown(state: ClusterState, cellId: CellId): boolean {
   const { cells, cellSpecs, claimsByCell, roster } = state;
   if (cells.has(cellId) || cellSpecs.has(cellId) || claimsByCell.has(cellId)) return true;
@@ -235,7 +235,7 @@ async function mustFit(
   const plan = await planner?.plan(state, { kind: 'drain', cells: asked }, clock, signal);
   if (plan === undefined || plan.unplaced.length === 0) return;
   const helped = new Set(plan.volumes?.flatMap(({ to, instances }) => (to === undefined ? [] : instances)));
-  // What no move of a volume helps comes first, because only the first few are named.
+  // Only the first few are listed, so start with those that moving a volume would not help.
   const isHelped = ({ guid, index }: Plan['unplaced'][number]): boolean =>
     helped.has(instanceName(guid, index));
   const unplaced = plan.unplaced.toSorted((a, b) => Number(isHelped(a)) - Number(isHelped(b)));
@@ -259,7 +259,7 @@ function remedyFor(state: ClusterState, guid: ProcessGuid, drained: readonly Cel
   return cellId === undefined ? 'free up capacity or add a host' : directoryAdvice(state, guid, cellId);
 }
 
-/** Instances with the same reason are named together, because the reason is long. */
+/** Groups instances by reason, because reasons are long. */
 function unplacedTexts(unplaced: Plan['unplaced']): string[] {
   const named = Map.groupBy(unplaced, ({ refusal }) => refusal.message);
   return [...named].map(([message, group]) => {

@@ -1,4 +1,4 @@
-/** Remembers how full the disks of each host were, and names those that will be full soon. */
+/** Tracks each host's disk usage, and reports disks that will be full soon. */
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import { advice } from '../../base/core/advice.ts';
 import { spanOf } from '../../base/core/words.ts';
@@ -34,7 +34,7 @@ export class DiskTrends {
     }
   }
 
-  /** One for each host, because both may be the same disk. */
+  /** At most one problem per host, because both trends may be for the same disk. */
   problems({ cells }: ClusterState): FoundProblem[] {
     return [...this.#hosts].flatMap(([cellId, trends]) => {
       const disk = disks.find((one) => trends[one].filling !== undefined);

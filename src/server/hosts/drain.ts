@@ -1,4 +1,4 @@
-/** How far the drain of a cell is: what is left there, and where each replacement runs. */
+/** Drain progress: what is left on the cell, and where each replacement runs. */
 
 import type { DrainRow, DrainView } from '../../api/cells/cell-shapes.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -23,7 +23,7 @@ const getDrain: Handler<'getDrain'> = async (context, { params }, call) => {
   const away = present ? undefined : awayCells(state).find((one) => one.cellId === cellId);
   if (!isKnown(state, cellId)) throw noSuchCell(state, cellId);
   const left = { ordinary: 0, evacuating: 0, suspect: 0, tasks: state.tasksByCell.get(cellId)?.size ?? 0 };
-  // What belongs to a lost cell is not being replaced.
+  // Instances of global services are not replaced when their cell is lost.
   for (const { slot, guid } of claims) left[state.everyCellLrps.has(guid) ? 'ordinary' : slot] += 1;
   claims.sort((a, b) => (a.guid === b.guid ? a.index - b.index : a.guid < b.guid ? -1 : 1));
   const rows = claims.slice(0, rowsMax).flatMap((ref) => rowOf(state, cellId, ref));
@@ -76,7 +76,7 @@ function switchoverRows(state: ClusterState, cellId: CellId): DrainRow[] {
   });
 }
 
-/** How long the rest takes at the speed so far. Undefined when everything that is left is stuck. */
+/** Estimates the remaining time at the current rate. Gives no estimate if everything left is stuck. */
 function paceOf(
   drain: Drain,
   left: number,

@@ -1,4 +1,4 @@
-/** Whether a host is well after its reboot. */
+/** Checks a host's health after a reboot. */
 import type { HostHealth } from '../../api/hosts/upkeep-routes.ts';
 import { inSlices } from '../../base/slices.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
@@ -15,7 +15,7 @@ import { edgeFactsOf } from './on-host.ts';
 
 const unreadyMax = 1_000;
 
-/** With an etcd of your own no server votes, so none is needed for a majority. */
+/** Empty with an external etcd, where no server is needed for quorum. */
 export async function votersOf(
   context: ApiContext,
   state: ClusterState,

@@ -63,7 +63,7 @@ test('a disk alert names the largest consumers', async () => {
   expect(await details).toEqual([expect.stringContaining('Largest: web/0 (container, 600M)')]);
 });
 
-test('an older agent is not asked', async () => {
+test('does not query an older agent', async () => {
   const api = await start([]);
   await expect(api.client.call('getHostDisks', { params: { id } }, api)).rejects.toThrow(
     'cannot list disk usage',

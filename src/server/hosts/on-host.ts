@@ -1,4 +1,4 @@
-/** What a host holds, read from the state: what leaves it in a drain, what stays, and what its clients need. */
+/** Inspects a host's workloads: what moves in a drain, what stays and which client traffic to wait for. */
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -18,7 +18,7 @@ import { addressViews } from '../routes/addresses.ts';
 import { crashWords } from '../workloads/unhealthy.ts';
 import type { EdgeFacts, UnmovableLrp } from './core/survival.ts';
 
-/** Throws `Unavailable` while this server's copy is old, because that may miss work or a volume on the host. */
+/** Throws `Unavailable` while the replica is stale, because it could miss a workload or volume on the host. */
 export async function upkeepState(context: ApiContext, { signal }: Call): Promise<ClusterState> {
   await context.replica.untilCurrent();
   const state = await currentState(context, signal);
@@ -33,13 +33,13 @@ const isReady = (lrp: ActualLrp | undefined): lrp is ActualLrp =>
 
 interface Held {
   readonly record: ActualLrp;
-  /** Why it finds no other place. Undefined: it leaves by itself. */
+  /** Why the instance cannot move. Undefined if it will leave on its own. */
   readonly staysFor: string | undefined;
-  /** How far it is with that, such as `web/0 is stopping`. */
+  /** Progress text, such as `web/0 is stopping`. */
   readonly text: string;
 }
 
-/** @param unplaced of the plan of a drain that has not begun */
+/** @param unplaced the unplaceable instances from the plan, if the drain has not started */
 export function heldOn(state: ClusterState, host: CellId, unplaced: Plan['unplaced'] = []): Held[] {
   const refusals = new Map(unplaced.map((one) => [instanceName(one.guid, one.index), one.refusal.message]));
   return [...(state.claimsByCell.get(host)?.values() ?? [])].map((claim) => {
@@ -71,7 +71,7 @@ function progressOf(
   };
 }
 
-/** An instance that is not ready serves nobody, so nobody misses it. */
+/** Considers only ready instances, since the others serve no traffic. */
 export function unmovableLrps(state: ClusterState, host: CellId, held: readonly Held[]): UnmovableLrp[] {
   const ready = held.filter(({ record }) => isReady(record));
   return [...Map.groupBy(ready, ({ record }) => record.guid)].flatMap(([guid, all]) => {
@@ -112,7 +112,10 @@ export function edgeFactsOf(state: ClusterState, host: CellId): EdgeFacts {
   };
 }
 
-/** Work that nobody may cut short: tasks, and jobs of volumes. A standby copy is simply made again. */
+/**
+ * Lists work that must not be interrupted: tasks and volume jobs. Standby syncs are excluded because they can be
+ * redone.
+ */
 export function workWaits(state: ClusterState, host: CellId): string[] {
   const tasks = [...(state.tasksByCell.get(host) ?? [])].map(
     (guid) => `task ${guid} is running to completion`,
@@ -125,7 +128,7 @@ export function workWaits(state: ClusterState, host: CellId): string[] {
   return [...tasks, ...jobs];
 }
 
-/** The clients of an empty host: its public addresses move first, and then its open requests get their time. */
+/** What a drained host still waits for: first its floating IPs to move, then in-flight requests to finish. */
 export async function clientWaits(context: ApiContext, host: CellId, { signal }: Call): Promise<string[]> {
   const { state } = context.replica;
   const { isEdge, held } = edgeFactsOf(state, host);

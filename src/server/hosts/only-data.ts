@@ -1,4 +1,4 @@
-/** The data that only one host has, and that is in no volume. A removal moves none of it. */
+/** Finds data outside volumes that exists on only one host. Removing the host does not move it. */
 
 import type { Obstacle } from '../../api/hosts/upkeep-routes.ts';
 import { andMore } from '../../base/core/text.ts';
@@ -27,7 +27,7 @@ export async function dataOnlyOn(
   return [...new Map(all.map((one) => [one.text, one])).values()];
 }
 
-/** Most LRPs have no data, and their instances need no walk. */
+/** Most LRPs have no data, so their instances need not be scanned. */
 function lrpsWithData(state: ClusterState): DesiredLrpSpec[] {
   const withVolumes = new Set(withImageData(state).map(({ guid }) => guid));
   return [...state.desired.values()]
@@ -35,7 +35,7 @@ function lrpsWithData(state: ClusterState): DesiredLrpSpec[] {
     .filter((lrp) => hasMounts(lrp) || withVolumes.has(lrp.guid));
 }
 
-/** They have no LRP, but the next `skep up` looks for their data. */
+/** These services have no LRP, but the next `skep up` expects their data. */
 async function servicesThatAreDown(context: ApiContext, signal: AbortSignal): Promise<DesiredLrpSpec[]> {
   const lrps: DesiredLrpSpec[] = [];
   for (const { value: application } of context.replica.state.applications.values()) {

@@ -1,4 +1,4 @@
-/** The images in use that the cluster would lose with a host. */
+/** Finds the in-use images that the cluster would lose along with a host. */
 
 import { askedCopiesMax } from '../../api/images/image-copies.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -14,7 +14,7 @@ import { isProvenInRegistry } from '../images/origin.ts';
 
 const deadlineMs = 8_000;
 
-/** Those of LRPs, also of stopped ones, of schedules, and of tasks that have not begun. */
+/** Collects the images of LRPs (including stopped ones), schedules and pending tasks. */
 function* imagesInUse(state: ClusterState): Generator<void, string[]> {
   const images = new Set<string>();
   for (const { value } of state.desired.values()) {
@@ -30,7 +30,10 @@ function* imagesInUse(state: ClusterState): Generator<void, string[]> {
   return [...images];
 }
 
-/** No other cell that answers has them, and no registry provably does. Throws when the host does not answer. */
+/**
+ * Returns images that no other reachable cell has and that are not confirmed to be in a registry. Throws if the host
+ * does not respond.
+ */
 export async function imagesOnlyOn(
   context: ApiContext,
   host: CellId,

@@ -5,7 +5,7 @@ import { memberPut } from '../auth/records.ts';
 import type { Call } from '../context.ts';
 import { peerHandlers } from './peers.ts';
 
-test('hosts hear of members that are away, and nothing from a server without a majority', async () => {
+test('lists offline members, and fails without quorum', async () => {
   const server = await startApiServer({});
   onTestFinished(() => server.close());
   const cells = clusterRecords({ cells: [buildCell('here', { address: '10.0.0.7' })] });

@@ -1,4 +1,4 @@
-/** Tells hosts whom their firewalls must let in. */
+/** Lists the peers that host firewalls must allow. */
 import { SkepError } from '../../base/core/errors.ts';
 import { splitPort } from '../../model/address.ts';
 import { ipAddress } from '../../model/ip.ts';
@@ -8,7 +8,7 @@ import { meshHostsOf } from '../mesh/reports.ts';
 
 const hostOf = (address = ''): string => splitPort(address)?.host ?? '';
 
-/** A host that is missing here gets locked out. So a server whose copy may be old gives no answer. */
+/** A host missing from this list gets locked out, so the request fails if the replica may be stale. */
 const listPeers: Handler<'listPeers'> = async (context, _input, { signal }) => {
   const { records } = await context.bbs.list(memberPrefix, { signal });
   const state = await currentState(context, signal);

@@ -47,19 +47,19 @@ test.each([
   ['after a reboot', afterReboot, 2],
   ['during a move', move, 15],
   ['after a move', afterMove, 2],
-])('%s, only other applications are sent, until the time is up', (_name, pause, minutes) => {
+])('%s, alerts only for other applications until the grace period ends', (_name, pause, minutes) => {
   const parts = [...pause, lrp('shop_worker', [crashedOn('a')]), lrp('blog_web', [crashedOn('a')])];
   expect(keys(parts, minutes - 1)).toEqual(['lrp.unhealthy blog_web']);
   expect(keys(parts, minutes)).toContain('lrp.unhealthy shop_worker');
 });
 
-test('a crash loop that has ended with the pause is never sent', () => {
+test('never alerts on a crash loop that ends with the pause', () => {
   const worker = lrp('shop_worker', [{ ...crashedOn('a'), ...running, since: builtAt + 2 * minute }]);
   expect(keys([worker], 2.5)).toEqual(['lrp.unhealthy shop_worker']);
   expect(keys([...afterReboot, worker], 2.5)).toEqual([]);
 });
 
-test('the errors of a route count only after the pause', () => {
+test('counts route errors only after the pause', () => {
   const { state } = look([...afterReboot, lrp('shop_web', [running]), route('shop.test', 'shop_web')]);
   const errors = new RouteErrors();
   const rows = [{ route: 'shop.test', guid: 'shop_web', rate: 5, errorRate: 5 }];

@@ -1,4 +1,6 @@
-/** The services that pause because somebody asked for a reboot or a move. What fails with them is no incident. */
+/**
+ * Tracks services paused by a requested reboot or volume move, so the resulting failures are not treated as incidents.
+ */
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -6,12 +8,12 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
 import { lrpsOf, mayNeed } from '../updates/at-risk.ts';
 
-/** `skep host reboot` waits as long for a host. */
+/** Matches how long `skep host reboot` waits for a host. */
 const limitMs = 15 * 60_000;
-/** After the pause, its services and those that need them start again. */
+/** Time for the paused services and their dependants to start again. */
 const recoveryMs = 2 * 60_000;
 
-/** It reads the state only when it is asked, and then once. */
+/** Reads the state lazily and caches the result. */
 export class PlannedPauses {
   readonly #state: ClusterState;
   readonly #now: Millis;
@@ -28,13 +30,13 @@ export class PlannedPauses {
     return this.#hosts;
   }
 
-  /** The hosts that stop their services for a reboot, or are off for it. */
+  /** Hosts that are stopping their services for a reboot, or are rebooting. */
   get rebooting(): string[] {
     const isDrained = (host: string) => this.#state.cellSpecs.get(host as CellId)?.value.drain !== undefined;
     return [...this.#reboots].flatMap(([host, until]) => (this.#now < until && isDrained(host) ? host : []));
   }
 
-  /** Until when a pause explains failures of this LRP. 0: there was none lately. */
+  /** The time until which a pause explains this LRP's failures, or 0 if there was no recent pause. */
   until(guid: string): Millis {
     const state = this.#state;
     this.#paused ??= [...state.volumes.all.values()].flatMap(({ value: volume }) => {

@@ -1,4 +1,4 @@
-/** The problems of cells: lost alone or with their zone, out of reach of their neighbours, or being drained. */
+/** Reports cells that are lost (alone or with their zone), unreachable from other hosts, or draining. */
 
 import type { AwayCell } from '../../api/cells/cell-shapes.ts';
 import {
@@ -46,13 +46,13 @@ export function zoneProblems(state: ClusterState, now: Millis): FoundProblem[] {
 
 interface Lost {
   readonly cellId: CellId;
-  /** Absent until the brain has noted the loss. */
+  /** Absent until the brain has recorded the loss. */
   readonly lostAt?: AwayCell['lostAt'];
 }
 
 const startIt = 'power it on, or check its network';
 
-/** A lost cell is one problem until it is back. Only the sentence follows what happens to its work. */
+/** A lost cell remains a single problem until it returns. Only the message changes as its work is replaced. */
 export function lostCellProblems(state: ClusterState, now: Millis): FoundProblem[] {
   const lost = new Map<CellId, Lost>();
   for (const cellId of state.counts.suspectsByCell.keys())
@@ -63,7 +63,7 @@ export function lostCellProblems(state: ClusterState, now: Millis): FoundProblem
     const isAwaited = isAwaitedCell(state, cellId);
     if (isAwaited && haveTimeToReturn(state, [cellId], now)) return 'awaited';
     if (toReplace(state, cellId) > 0) return 'replacing';
-    // Nobody should forget a cell that Skep still waits for.
+    // Do not suggest forgetting a cell that Skep is still waiting for.
     return isAwaited || inStorm.has(cellId) || movableWork(state, cellId) > 0 ? 'waiting' : 'missed';
   };
   const sorted = [...lost.values()].sort((a, b) => (a.cellId < b.cellId ? -1 : 1));
@@ -99,7 +99,7 @@ export function lostCellProblems(state: ClusterState, now: Millis): FoundProblem
 
 const namesOf = (cells: readonly Lost[]): string => someNames(cells.map(({ cellId }) => cellId));
 
-/** The suspect instances of a cell, without those that belong to it and so wait for it. */
+/** Counts a cell's suspect instances, except those of global services, which wait for it to return. */
 function toReplace({ counts, everyCellLrps, claimsByCell }: ClusterState, cellId: CellId): number {
   const suspects = counts.suspectsByCell.get(cellId) ?? 0;
   if (suspects === 0 || everyCellLrps.size === 0) return suspects;
@@ -126,7 +126,7 @@ function awayText(cells: readonly Lost[], now: Millis): string {
   return `${cells.length === 1 ? '1 host is' : `${cells.length} hosts are`} down: ${someNames(named)}`;
 }
 
-/** @param unreached for each host, the neighbours that get no answer. Undefined: all hosts avoid it */
+/** @param unreached for each host, the hosts that cannot reach it, or undefined if all hosts avoid it */
 export function reachProblems(
   { cells }: ClusterState,
   unreached: ReadonlyMap<CellId, readonly CellId[] | undefined> = new Map(),

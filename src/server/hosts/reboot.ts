@@ -1,6 +1,6 @@
 /**
- * Reboots a host in steps that a client asks for. The drain of its cell holds all progress, so any client can continue.
- * Each step checks again that the cluster survives without the host.
+ * Reboots a host in client-driven steps. Progress is stored in the cell's drain, so any client can resume. Each step
+ * rechecks that the cluster survives without the host.
  */
 
 import { rebootObstacles } from '../../api/hosts/reboot-question.ts';
@@ -26,7 +26,7 @@ import { getHostHealth, votersOf } from './health.ts';
 import { clientWaits, edgeFactsOf, heldOn, unmovableLrps, upkeepState, workWaits } from './on-host.ts';
 import { planVolumeMoves } from './reboot-moves.ts';
 
-/** The host may be busy, and on a slow line. */
+/** Allows for a busy host on a slow connection. */
 const answerDeadlineMs = 5_000;
 
 const planReboot: Handler<'planReboot'> = async (context, { params: { id }, query }, call) => {
@@ -170,8 +170,8 @@ function otherReboot({ cellSpecs }: ClusterState, host: CellId): Obstacle | unde
 }
 
 /**
- * It has no deadline, so it cuts no task short. A reboot leaves the drain of an operator as it is. Throws
- * `ResourceConflict` during an update, and the commands then ask again.
+ * Drains without a deadline, so no task is interrupted. A reboot leaves an operator's drain unchanged. Throws
+ * `ResourceConflict` during an update, and the CLI retries.
  */
 export async function drainFor(context: ApiContext, host: CellId, upkeep: Upkeep, call: Call): Promise<void> {
   const [update] = updatesBeforeDrain(context.replica.state, host);
@@ -199,7 +199,7 @@ export async function drainFor(context: ApiContext, host: CellId, upkeep: Upkeep
   });
 }
 
-/** What cannot move stops last, so that its pause is short. Returns what the reboot still waits for. */
+/** Stops unmovable instances last, to minimise their downtime. Returns what the reboot is still waiting for. */
 async function empty(
   context: ApiContext,
   state: ClusterState,
@@ -245,7 +245,7 @@ const switchoverWaits = (state: ClusterState, host: CellId, isAnyway: boolean): 
         : `volume ${name} is switching over to its mirror`;
     });
 
-/** Adds to the progress of the reboot, and writes the line of the event log once. */
+/** Records reboot progress and writes its event once. */
 async function note(
   context: ApiContext,
   host: CellId,
@@ -263,7 +263,7 @@ async function note(
   });
 }
 
-/** The event log says who reboots a host before the host hears of it. */
+/** Records who requested the reboot before sending the command to the host. */
 async function order(context: ApiContext, host: CellId, hostBoot: string, call: Call): Promise<void> {
   await note(context, host, { orderedAt: context.clock.now() }, ['cell.rebooting', 'reboots'], call);
   await handOverLead(context, host, call);
@@ -277,7 +277,7 @@ async function order(context: ApiContext, host: CellId, hostBoot: string, call: 
   );
 }
 
-/** Otherwise the others may notice only after a time-out that their leader is gone. */
+/** Transfers leadership, so the other servers need not wait for a timeout to notice that the leader is gone. */
 async function handOverLead(context: ApiContext, host: CellId, call: Call): Promise<void> {
   const { members, replica, log } = context;
   if (members === undefined || replica.state.leader?.value.server !== host) return;

@@ -1,4 +1,4 @@
-/** What it takes to remove a host, and its drain. The client does the other steps through their own routes. */
+/** Plans a host's removal and drains it. The client performs the remaining steps through other routes. */
 
 import type { Obstacle, RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
@@ -95,7 +95,7 @@ async function serverObstacles(
   }
 }
 
-/** `--anyway` of a removal accepts fewer servers, but never the loss of the secrets. */
+/** `--anyway` allows a removal that leaves fewer servers, but never one that loses the secrets. */
 const keyObstacles = (context: ApiContext, host: CellId, call: Call): Promise<Obstacle[]> =>
   refuseLastHolder(context, host, call).then(
     () => [],
@@ -140,7 +140,10 @@ function volumeObstacles(state: ClusterState, host: CellId, moves: RemovalPlan['
   });
 }
 
-/** Such a volume can neither move nor be removed while its cell is there, so only the operator can give it up. */
+/**
+ * Volumes of per-host services cannot be moved or removed while their cell exists, so the operator must choose to
+ * abandon them.
+ */
 function boundVolumes(state: ClusterState, host: CellId): { obstacle: Obstacle; note: string }[] {
   return homedOn(state, host).flatMap((volume) => {
     const [name, user] = [volumeText(volume), everyCellUser(state, volume)];
@@ -217,7 +220,7 @@ const drainForRemoval: Handler<'drainForRemoval'> = async (context, { params: { 
       hint: 'to see who cancelled the drain: skep audit',
     });
   }
-  // What belongs to a lost cell ends only when the cell is forgotten.
+  // A lost cell's per-host instances are removed only when the cell is forgotten.
   const held = heldOn(state, id).filter(
     ({ record }) => state.cells.has(id) || !state.everyCellLrps.has(record.guid),
   );

@@ -1,4 +1,7 @@
-/** A reboot or a removal keeps its host drained. If its command has ended early, only this tells of it. */
+/**
+ * Reports hosts drained for a reboot or removal. If the command was interrupted, nothing else points to the leftover
+ * drain.
+ */
 
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import { advice } from '../../base/core/advice.ts';

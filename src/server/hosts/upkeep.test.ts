@@ -1,4 +1,4 @@
-/** Reboots and removals over HTTP. The test plays the brain, and the cells answer from a table. */
+/** Tests reboots and removals over HTTP. The test acts as the brain, and cell responses are stubbed. */
 
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { lrp, refused, running, update } from '../../../test/kit/alerts/unhealthy-cluster.ts';
@@ -80,7 +80,7 @@ const removal = async (force = false) =>
     )
   ).obstacles.map(({ text }) => text);
 
-test('a reboot drains, stands in the status and once in the audit, and never hits the next boot', async () => {
+test('a reboot drains the host, shows in the status, is audited once and is not repeated after the host boots', async () => {
   for (const name of ['begin', 'begin', 'continue', 'reboot', 'reboot'] as const) await step(name);
   const events = [...server.replica.state.events.values()].map(({ type }) => type);
   expect(events).toEqual(['cell.draining', 'cell.rebooting']);
@@ -108,14 +108,14 @@ test('only one host is rebooted at a time', async () => {
   );
 });
 
-test('a reboot ends when somebody ends its drain', async () => {
+test('cancelling the drain cancels the reboot', async () => {
   await step('begin');
   await server.client.call('undrainCell', { params }, { signal: server.signal });
   expect((await refusal(step('reboot'))).message).toContain('its drain was cancelled');
   expect(orders).toEqual([]);
 });
 
-test("an operator's drain stays theirs", async () => {
+test("a reboot leaves an operator's drain unchanged", async () => {
   await seed({ specs: [buildDrained('a')] });
   for (const name of ['begin', 'reboot'] as const) await step(name);
   expect([orders, drain()]).toEqual([['a'], buildDrained('a').drain]);
@@ -127,7 +127,7 @@ test('an older cell is not drained', async () => {
   expect(drain()).toBeUndefined();
 });
 
-test('a service that would be down forbids the reboot, unless the operator accepts that', async () => {
+test('rejects a reboot that would take a service down, unless the operator accepts it', async () => {
   const actual = [buildActual({ state: 'RUNNING', cellId: 'a', routable: true })];
   await seed({ desired: [buildDesired()], actual, specs: [buildDrained('b')] });
   expect((await refusal(step('begin'))).message).toContain('would be down');
@@ -148,20 +148,23 @@ async function watchWorker(ended?: object): Promise<void> {
 }
 const endWatch = () => watchWorker({ at: 2, done: 1, skipped: 0, of: 1 });
 
-test.each(['host reboot a --yes --anyway', 'cell drain a'])('%s drains only after a watch', async (words) => {
-  await seed(lrp('shop_db', [running]));
-  await watchWorker();
-  const { code, err, signal } = await startSkep(words);
-  const waits = /a: the \w+ is waiting for the monitoring period after the update of shop_worker/;
-  await eventually('it waits', async () => expect(err.text).toMatch(waits));
-  expect(drain()).toBeUndefined();
-  await endWatch();
-  await eventually('it drains', async () => expect(drain()).toBeDefined());
-  signal('SIGINT');
-  await code;
-});
+test.each(['host reboot a --yes --anyway', 'cell drain a'])(
+  "%s waits for an update's monitoring period before draining",
+  async (words) => {
+    await seed(lrp('shop_db', [running]));
+    await watchWorker();
+    const { code, err, signal } = await startSkep(words);
+    const waits = /a: the \w+ is waiting for the monitoring period after the update of shop_worker/;
+    await eventually('it waits', async () => expect(err.text).toMatch(waits));
+    expect(drain()).toBeUndefined();
+    await endWatch();
+    await eventually('it drains', async () => expect(drain()).toBeDefined());
+    signal('SIGINT');
+    await code;
+  },
+);
 
-test('an update that begins during the drain ends before a database stops', async () => {
+test('waits for an update that starts during the drain before stopping a database', async () => {
   await step('begin');
   await seed(lrp('shop_db', [[{ ...running, presence: 'EVACUATING' }, refused({ code: 'volume-home' })]]));
   await watchWorker();
@@ -172,7 +175,7 @@ test('an update that begins during the drain ends before a database stops', asyn
   expect(drain()?.upkeep?.isStopping).toBe(true);
 });
 
-test('a command on the host itself ends when that host goes down', async () => {
+test('the command exits when it reboots the host it runs on', async () => {
   await seed({ cells: [cell('host-a')] });
   const { code, out, err } = await startSkep('host reboot host-a --yes -o json');
   expect([await code, orders], err.text).toEqual([0, ['host-a']]);
@@ -201,7 +204,7 @@ test('no other host is rebooted after one that does not come back', async () => 
   expect(err.text).toContain('a has not come back');
 });
 
-test('a host stays while it has the only copy of an image that a stopped LRP needs', async () => {
+test("blocks removal of a host with the only copy of a stopped LRP's image", async () => {
   await seed({ desired: [buildDesired({ instances: 0 })] });
   imagesOn = { a: true };
   expect(await removal()).toEqual([expect.stringContaining('the only copy of image')]);
@@ -209,12 +212,12 @@ test('a host stays while it has the only copy of an image that a stopped LRP nee
   expect(await removal()).toEqual([]);
 });
 
-test('a host stays while it is the home of a volume that no other cell takes', async () => {
+test('blocks removal of a host with a volume that no other cell can take', async () => {
   await seed({ raw: volumeTexts(buildVolume('data', 'a')), specs: [buildDrained('b')] });
   expect(await removal()).toEqual([expect.stringContaining('the only copy of volume data')]);
 });
 
-test('the volume of an LRP on every cell stays behind only with --force', async () => {
+test("abandons a per-host LRP's volume only with --force", async () => {
   const desired = [
     buildDesired({ everyCell: true, cells: [params.id], mounts: [mountOf('data', { each: true })] }),
   ];

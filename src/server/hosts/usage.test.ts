@@ -23,7 +23,7 @@ afterEach(() => server.close());
 const frame = (channel: 'stdout' | 'control', data: unknown): Uint8Array =>
   packFrame(channel, new TextEncoder().encode(JSON.stringify(data)));
 
-/** Each cell answers the moment that it is asked. */
+/** Makes each cell respond as soon as it is queried. */
 function answerWith(answers: Readonly<Record<string, readonly Uint8Array[]>>): void {
   server.opened.push = (...streams) => {
     for (const { cell, cellId } of streams) {
@@ -62,7 +62,7 @@ async function seed(actual: readonly ActualLrp[]): Promise<void> {
 
 const ask = (query: object) => server.client.call('getUsage', { query }, { signal: server.signal });
 
-test('the cells of an LRP are asked for its instances, and the heaviest comes first', async () => {
+test("queries an LRP's cells for its instances, and sorts by highest usage", async () => {
   await seed([running(0, 'a'), running(1, 'b'), running(2, 'a'), buildActual({ index: 3 })]);
   answerWith({ a: [kept(['web/0', 5], ['web/2', 7])], b: [kept(['web/1', 90])] });
   const before = Date.now();
@@ -82,7 +82,7 @@ test('the cells of an LRP are asked for its instances, and the heaviest comes fi
   ]);
 });
 
-test('one instance, a task or a whole cell can be asked for', async () => {
+test('returns usage for one instance, a task or a whole cell', async () => {
   await seed([running(0, 'a'), running(1, 'b')]);
   answerWith({ a: [kept(['x', 5])], b: [kept(['web/1', 90])] });
   expect((await ask({ guid: 'web', index: 1 })).rows.map(({ name }) => name)).toEqual(['web/1']);
@@ -95,7 +95,7 @@ test('one instance, a task or a whole cell can be asked for', async () => {
   ]);
 });
 
-test('a cell that does not answer is named, and the others still count', async () => {
+test('reports an unresponsive cell and still returns the others', async () => {
   await seed([running(0, 'a'), running(1, 'b')]);
   answerWith({ a: [kept(['web/0', 5])] });
   const { rows, problems } = await ask({ guid: 'web' });
@@ -103,7 +103,7 @@ test('a cell that does not answer is named, and the others still count', async (
   expect(problems).toEqual([{ cell: 'b', reason: 'the host sent no response' }]);
 });
 
-test('a cell with an older release gives the value of this moment', async () => {
+test('falls back to the current value for an older cell', async () => {
   await seed([running(0, 'a')]);
   const rates = { rxBytesPerS: 0, txBytesPerS: 0, diskReadBytesPerS: 0, diskWriteBytesPerS: 0, pids: 1 };
   const of = (name: string, instanceGuid: string) => ({ name, instanceGuid, ...rates });
@@ -122,7 +122,7 @@ test('a cell with an older release gives the value of this moment', async () => 
   expect(rows).toEqual([expect.objectContaining(row)]);
 });
 
-test('of a large LRP the hundred instances are asked for that need the most CPU', async () => {
+test("queries only a large LRP's top 100 instances by CPU", async () => {
   const all = Array.from({ length: 130 }, (_, index) => running(index, index < 30 ? 'a' : 'b'));
   await seed(all);
   for (const cell of ['a', 'b'] as CellId[]) {
@@ -149,7 +149,7 @@ test.each([
   ],
   [{ task: 'nosuch' }, 'ResourceNotFound', 'task "nosuch" not found'],
   [{ cell: 'c' }, 'ResourceNotFound', 'host "c" not found'],
-])('%j is refused as %s', async (query, code, message) => {
+])('rejects %j with %s', async (query, code, message) => {
   await seed([running(0, 'a')]);
   await expect(ask(query)).rejects.toMatchObject({ code, message });
 });

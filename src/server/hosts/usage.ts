@@ -1,4 +1,4 @@
-/** Asks cells what their containers have used in the last minutes. */
+/** Queries cells for their containers' recent resource usage. */
 
 import { type StatsSample } from '../../api/cells/stats-shapes.ts';
 import {
@@ -19,7 +19,7 @@ import { type ApiContext, type Call, currentState, type Handler } from '../conte
 import { noSuchCell, noSuchInstance, noSuchLrp, noSuchTask } from '../lookup.ts';
 import { rowsOf } from '../views/handlers.ts';
 
-/** By cell: which of its containers. Undefined: the heaviest. */
+/** The containers to query on each cell, or undefined for those with the highest usage. */
 type Wanted = ReadonlyMap<CellId, string[] | undefined>;
 
 const getUsage: Handler<'getUsage'> = async (context, { query }, call) => {
@@ -37,7 +37,7 @@ const getUsage: Handler<'getUsage'> = async (context, { query }, call) => {
 
 const megabytes = (bytes: number): number => Math.round((10 * bytes) / 2 ** 20) / 10;
 
-/** What a cell measures now, as if it were kept. */
+/** Converts a live sample to the usage history format. */
 function keptOf({ containers }: StatsSample, of: readonly string[] | undefined): KeptUsage {
   const kept = containers
     .filter(({ instanceGuid }) => of === undefined || of.includes(instanceGuid))
@@ -51,7 +51,7 @@ function keptOf({ containers }: StatsSample, of: readonly string[] | undefined):
   return { everyMs: usageEveryMs, ageMs: 0, kept };
 }
 
-/** Throws `ResourceNotFound` for an unknown name, and `InvalidRequest` unless exactly one thing is asked for. */
+/** Throws `ResourceNotFound` for an unknown name, and `InvalidRequest` unless exactly one target is given. */
 async function wantedBy(
   context: ApiContext,
   state: ClusterState,
@@ -103,7 +103,7 @@ async function ofLrp(
   return wanted;
 }
 
-/** The instances of a large LRP that need the most CPU, by what their cells have reported. */
+/** A large LRP's top instances by reported CPU usage. */
 async function heaviestOf(context: ApiContext, guid: ProcessGuid, call: Call): Promise<Wanted> {
   const query = viewQuerySchema.parse({
     kind: 'instances',

@@ -1,4 +1,7 @@
-/** What must be refused, each with a reason, on a real listener: certificates, rights, tokens, the transport itself. */
+/**
+ * Tests that a real listener rejects bad certificates, missing permissions, bad tokens and malformed traffic, each with
+ * a reason.
+ */
 import { request as httpRequest } from 'node:http';
 import { connect as connectTcp } from 'node:net';
 import { connect, createServer } from 'node:tls';
@@ -31,7 +34,7 @@ const session = (holder: TlsSource | undefined, cell: string) =>
     tls: holder ?? { current: () => ({ ca: server.authorities.cluster.certificate }) },
   });
 
-test('[diego 358] without a certificate only the version is told', async () => {
+test('[diego 358] only the version is available without a certificate', async () => {
   expect(await server.client().call('version', {}, limits)).toMatchObject({ server: 'host-a' });
   for (const route of ['status', 'listTokens', 'whoAmI', 'listCertificates'] as const) {
     expect(await refusal(server.client().call(route, {}, limits))).toMatchObject({
@@ -42,7 +45,7 @@ test('[diego 358] without a certificate only the version is told', async () => {
   expect(await refusal(session(undefined, 'c-1'))).toMatchObject({ code: 'Unauthenticated' });
 });
 
-test("[diego 357] another authority's certificate counts for nothing, and its bearer is told why", async () => {
+test('[diego 357] rejects a certificate from another CA and explains why', async () => {
   const other = await testCaSet(server.clusterId, server.clock.now());
   const { certificate, key } = (await holderOf(other, server.clock.now(), 'mallory', ['admin'])).current();
   const tls = { current: () => ({ ca: server.authorities.cluster.certificate, certificate, key }) };
@@ -52,7 +55,7 @@ test("[diego 357] another authority's certificate counts for nothing, and its be
   });
 });
 
-test("a certificate of the store's authority does not open the API", async () => {
+test("rejects a certificate from the store's CA", async () => {
   const now = server.clock.now();
   const { key, request } = await x509Maker.request('host-a');
   const subject = {
@@ -69,7 +72,7 @@ test("a certificate of the store's authority does not open the API", async () =>
   });
 });
 
-test('an expired certificate is refused, and what it had opened ends', async () => {
+test('rejects an expired certificate and closes its connections', async () => {
   const shortly = await server.holder('carol', ['operator'], 120_000);
   const client = server.client(shortly);
   await client.call('status', {}, limits);
@@ -83,7 +86,7 @@ test('an expired certificate is refused, and what it had opened ends', async () 
   });
 });
 
-test('a revoked certificate is refused at once, and its connections end', async () => {
+test('rejects a revoked certificate immediately and closes its connections', async () => {
   const admin = server.client(await server.holder('root', ['admin']));
   const { key, request } = await x509Maker.request('dave');
   const body = {
@@ -105,7 +108,7 @@ test('a revoked certificate is refused at once, and its connections end', async 
   });
 });
 
-test("a cell's certificate is no operator's, nor an operator's a cell's", async () => {
+test('cell and operator certificates are not interchangeable', async () => {
   const cell = await server.holder('c-1', ['cell']);
   for (const route of ['status', 'listTokens', 'listUsers'] as const) {
     expect(await refusal(server.client(cell).call(route, {}, limits))).toMatchObject({
@@ -124,7 +127,7 @@ test("a cell's certificate is no operator's, nor an operator's a cell's", async 
   });
 });
 
-test('a cell speaks for itself only', async () => {
+test('a cell cannot impersonate another cell', async () => {
   const cell = await server.holder('c-2', ['cell']);
   expect(await refusal(session(cell, 'c-1'))).toMatchObject({
     code: 'Unauthorized',
@@ -162,7 +165,7 @@ test('a cell speaks for itself only', async () => {
   expect(server.replica.state.cells.has('c-1' as never)).toBe(false);
 });
 
-test('a viewer changes nothing and enters nothing; an operator without console enters nothing', async () => {
+test('viewers cannot make changes, and entering a container requires the console role', async () => {
   const viewer = await server.holder('vera', ['viewer']);
   expect(await server.client(viewer).call('whoAmI', {}, limits)).toMatchObject({
     name: 'vera',
@@ -186,14 +189,14 @@ test('a viewer changes nothing and enters nothing; an operator without console e
   }
 });
 
-test('what was done is in the journal with who, how known and from where', async () => {
+test("events record the caller's name, authentication method and address", async () => {
   await change(await server.holder('olive', ['operator']), 'olives');
   const viewer = server.client(await server.holder('victor', ['viewer']));
   const { rows } = await viewer.call('listEvents', { query: {} }, limits);
   expect(rows.map(({ actor }) => actor)).toContain('olive (operator, certificate) from 127.0.0.1');
 });
 
-test("nobody reads the authorities' keys through the API", async () => {
+test('the API does not expose CA private keys', async () => {
   const admin = server.client(await server.holder('root2', ['admin', 'console']));
   await server.holder('gone', ['cell']);
   await admin.call('revokeCertificates', { query: {}, params: { which: 'gone' } }, limits);
@@ -207,7 +210,7 @@ test("nobody reads the authorities' keys through the API", async () => {
   expect(text).toContain('auth/revoked');
 });
 
-test('who only pretends to be a server is not believed by clients', async () => {
+test('clients reject a cell that poses as a server', async () => {
   const cell = (await server.holder('c-3', ['cell'])).current();
   const fake = createServer({ key: cell.key, cert: cell.certificate, minVersion: 'TLSv1.3' }, (socket) =>
     socket.end(),
@@ -228,7 +231,7 @@ test('who only pretends to be a server is not believed by clients', async () => 
   fake.close();
 });
 
-test('a man in the middle at join shows another authority and is told nothing', async () => {
+test('a joining host sends nothing to a man in the middle with another CA', async () => {
   const other = await testCaSet('skep-other', systemClock.now());
   const mallory = (await holderOf(other, systemClock.now(), 'host-a', ['server'])).current();
   let heard = 0;
@@ -253,7 +256,7 @@ test('a man in the middle at join shows another authority and is told nothing', 
 
 const port = (): number => Number(server.listening.address.split(':')[1]);
 
-test('plain HTTP is told that this port speaks TLS, TLS 1.2 gets its alert, and the server goes on', async () => {
+test('rejects plain HTTP with a hint and TLS 1.2 with an alert, and keeps serving', async () => {
   const plain = new Promise<string>((resolve) => {
     const request = httpRequest({ host: '127.0.0.1', port: port(), path: '/v1/version' }, (response) => {
       response.setEncoding('utf8');
@@ -277,7 +280,7 @@ test('plain HTTP is told that this port speaks TLS, TLS 1.2 gets its alert, and 
   await server.client().call('version', {}, limits);
 });
 
-/** Says some bytes over TLS and collects the answer until the server ends the connection. */
+/** Sends raw bytes over TLS and collects the response until the server disconnects. */
 function say(holder: TlsSource, bytes: string | Buffer): Promise<string> {
   const { ca, certificate, key } = holder.current();
   return new Promise((resolve) => {
@@ -300,7 +303,7 @@ function say(holder: TlsSource, bytes: string | Buffer): Promise<string> {
   });
 }
 
-test('what is too large or no HTTP at all is refused, and the server goes on', async () => {
+test('rejects oversized and non-HTTP requests, and keeps serving', async () => {
   const operator = await server.holder('oscar', ['operator']);
   const large = `POST /v1/lrps HTTP/1.1\r\nhost: a\r\nconnection: close\r\ncontent-length: 99999999\r\n\r\n${'x'.repeat(10_000)}`;
   expect(await say(operator, large)).toMatch(/^HTTP\/1.1 413[^]*TooLarge/);
@@ -312,7 +315,7 @@ test('what is too large or no HTTP at all is refused, and the server goes on', a
   await server.client(operator).call('status', {}, limits);
 });
 
-test('malformed WebSocket frames end that socket and nothing else', async () => {
+test('a malformed WebSocket frame closes only that socket', async () => {
   const operator = await server.holder('otto', ['operator']);
   const upgrade =
     'GET /v1/view HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n';
@@ -324,13 +327,13 @@ test('malformed WebSocket frames end that socket and nothing else', async () => 
   await server.client(operator).call('status', {}, limits);
 });
 
-test('a client that sends nothing keeps nobody waiting', async () => {
+test('idle connections do not block other clients', async () => {
   const idle = Array.from({ length: 50 }, () => connectTcp(port(), '127.0.0.1'));
   await server.client().call('version', {}, limits);
   for (const socket of idle) socket.destroy();
 });
 
-test('a certificate that was renewed is shown to whoever connects next, without a restart', async () => {
+test('serves a renewed certificate to new connections without a restart', async () => {
   const shown = () =>
     new Promise<string>((resolve) => {
       const socket = connect({ host: '127.0.0.1', port: port(), rejectUnauthorized: false }, () => {

@@ -1,4 +1,4 @@
-/** Backups over HTTP: bytes at the client's pace, refusals before the first of them, reasons after it. */
+/** Tests backups over HTTP: backpressure, and errors before and after the first byte. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ import { root } from '../../store/core/keys.ts';
 const { signal } = new AbortController();
 let folder: string;
 let api: ApiServer;
-/** What the store gives; counted. */
+/** The pages that the fake store returns. */
 let source: () => AsyncGenerator<RecordPage>;
 let asked: number;
 let isOpen: boolean;
@@ -66,7 +66,7 @@ async function* pages(count: number, after?: Error): AsyncGenerator<RecordPage> 
 const download = (path: string): Promise<void> =>
   writeBackupFile(path, api.client.download(backupPath, { signal }), signal);
 
-test('what is sent is a whole backup, over the socket and over TCP', async () => {
+test('downloads a complete backup over the socket and over TCP', async () => {
   await download(join(folder, 'a'));
   const { header, trailer } = await verifyBackup(join(folder, 'a'), signal);
   expect(header).toMatchObject({ clusterId: 'test-cluster', server: 'host-a', revision: 9 });
@@ -75,7 +75,7 @@ test('what is sent is a whole backup, over the socket and over TCP', async () =>
   await verifyBackup(join(folder, 'b'), signal);
 });
 
-test('a store that cannot be read is refused with its reason; one that fails later tells it in the file', async () => {
+test('returns an early store error as the response and writes a later one into the file', async () => {
   source = () => pages(0, new SkepError('Unavailable', 'etcd: no leader'));
   await expect(download(join(folder, 'a'))).rejects.toMatchObject({
     code: 'Unavailable',
@@ -88,12 +88,12 @@ test('a store that cannot be read is refused with its reason; one that fails lat
   );
 });
 
-test('a client that goes away ends the reading of the store, and one that is slow holds it back', async () => {
+test('stops reading the store when the client disconnects, and pauses for a slow client', async () => {
   source = () => pages(100_000);
   const bytes = api.client.download(backupPath, { signal })[Symbol.asyncIterator]();
   await bytes.next();
   await bytes.next();
-  // It goes on until every buffer on the way is full, and then no further.
+  // Reading continues until all buffers are full, then stalls.
   let before = -1;
   for (let same = 0; same < 5; ) {
     same = asked === before ? same + 1 : 0;
@@ -106,7 +106,7 @@ test('a client that goes away ends the reading of the store, and one that is slo
   expect(isOpen).toBe(false);
 });
 
-test('only so many are sent at once; not while the server is not ready; not to a browser’s page', async () => {
+test('rejects downloads over the concurrency limit, before the server is ready and from browsers', async () => {
   source = () => pages(100_000);
   const open = Array.from({ length: 4 }, () =>
     api.client.download(backupPath, { signal })[Symbol.asyncIterator](),
@@ -123,7 +123,7 @@ test('only so many are sent at once; not while the server is not ready; not to a
   expect(answer.status).toBe(403);
 });
 
-test('made, listed and removed among those that the server keeps', async () => {
+test('creates, lists and removes backups stored on the server', async () => {
   const saved = await api.client.call('saveBackup', {}, { signal });
   expect(saved).toMatchObject({ records: 3, revision: 9, problem: '' });
   const { server, rows } = await api.client.call('listBackups', {}, { signal });

@@ -1,6 +1,6 @@
 /**
- * `GET /v1/backup`: makes a backup and sends it at the same time. It needs no space on the server's disk. If something
- * fails after the first byte, the last line of the file says so.
+ * `GET /v1/backup` streams a backup as it is created, using no disk space on the server. A failure after the first byte
+ * is reported in the file's last line.
  */
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
@@ -11,14 +11,14 @@ import { backupsOf } from '../quorum/store.ts';
 import { type ApiOptions, starting } from './options.ts';
 
 export function serveBackup(app: FastifyInstance, options: ApiOptions): void {
-  // A backup contains everything, also the keys of the CAs.
+  // Admin only, because a backup contains everything, including the CA keys.
   app.get(backupPath, { config: { right: 'admin' satisfies Right } }, async (_request, reply) => {
     const notReady = options.ready();
     if (notReady !== undefined) throw starting(options.server, notReady);
     const gone = new AbortController();
     reply.raw.once('close', () => gone.abort(new SkepError('Cancelled', 'the client disconnected')));
     const bytes = backupsOf(options).stream({ signal: gone.signal })[Symbol.asyncIterator]();
-    // The first part is read before anything is sent, so that a refusal has its own status.
+    // Read the first chunk before responding, so an early failure gets a proper status code.
     const first = await bytes.next();
     reply.type(backupMime);
     return reply.send(Readable.from(following(first, bytes, options), { objectMode: false }));

@@ -1,4 +1,4 @@
-/** How a server routes streams of consoles and stats: by instance, by cell, by the name of a session. */
+/** Tests how console and stats streams are routed: by instance, cell or session name. */
 
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
@@ -32,7 +32,7 @@ const refusal = (query: StreamOptions): Promise<unknown> =>
     (error: unknown) => error,
   );
 
-test('a console says who asks and through which server', async () => {
+test('a console request identifies the caller and the server', async () => {
   const query = {
     kind: 'console',
     target: 'web/0',
@@ -65,7 +65,7 @@ test('a console says who asks and through which server', async () => {
 test.each([
   ['in the URL', ['date']],
   ['after it', ['sh', '-c', 'x'.repeat(20_000)]],
-])('the journal says what exec was asked to run, not that it ran: arguments %s', async (_, arg) => {
+])('logs an exec command as requested rather than run: arguments %s', async (_, arg) => {
   const socket = await server.client.openStream({ kind: 'exec', target: 'web/0', arg }, limits);
   const entered = async () => {
     const { rows } = await server.client.call('listEvents', { query: { subject: 'web/0' } }, limits);
@@ -76,7 +76,7 @@ test.each([
   socket.close();
 });
 
-test('a session is joined at the cell that its name begins with', async () => {
+test('routes a session to the cell in its name prefix', async () => {
   expect(await routed({ kind: 'console', session: 'host.b.x7f3k2', watch: true })).toMatchObject({
     cellId: 'host.b',
     request: { session: 'host.b.x7f3k2', watch: true, instanceGuid: '' },
@@ -87,7 +87,7 @@ test('a session is joined at the cell that its name begins with', async () => {
   expect(await refusal({ kind: 'console', session: '../x' })).toMatchObject({ code: 'InvalidRequest' });
 });
 
-test('stats and consoles are of an instance or of a cell', async () => {
+test('stats and consoles can target an instance or a cell', async () => {
   for (const kind of ['stats', 'consoles'] as const) {
     expect(await routed({ kind, cell: 'host.b' as never })).toEqual({ cellId: 'host.b', request: { kind } });
     expect(await routed({ kind, target: 'web/0' })).toMatchObject({
@@ -102,17 +102,17 @@ test.each<[StreamOptions, string]>([
   [{ kind: 'exec', cell: 'cell-1' as never, arg: ['sh'] }, 'cell'],
   [{ kind: 'stats', cell: 'cell-1' as never, target: 'web/0' }, 'target'],
   [{ kind: 'stats' }, 'target'],
-])('%j makes no sense: %s', async (query, field) => {
+])('rejects %j as invalid: %s', async (query, field) => {
   expect(await refusal(query)).toMatchObject({ code: 'InvalidRequest', field });
 });
 
-test('a cell that is not there is a refusal', async () => {
+test('rejects an unknown cell', async () => {
   expect(await refusal({ kind: 'stats', cell: 'cell-9' as never })).toMatchObject({
     code: 'ResourceNotFound',
   });
 });
 
-test('a shell on a host is a console of its cell, where the cell says that it has them', async () => {
+test('opens a host shell only on a cell that enables it', async () => {
   await server.seed({
     puts: clusterRecords({ cells: [buildCell('open', { hostShell: true })] }).map(([key, value]) => ({
       key,

@@ -1,6 +1,6 @@
 /**
- * The error answers of the API: always `{error: …}`. Errors of the HTTP library are translated here. Unexpected errors
- * are logged and answered as `Internal`.
+ * API error responses, always `{error: …}`. Translates errors from the HTTP library. Unexpected errors are logged and
+ * returned as `Internal`.
  */
 
 import { isUtf8 } from 'node:buffer';
@@ -12,7 +12,7 @@ import type { ApiOptions } from './options.ts';
 import type { RefusalLog } from './refusal-log.ts';
 import { idForRefusal, requestIdOf } from './request-id.ts';
 
-/** Every body is read as JSON in UTF-8, whatever its content type says. */
+/** Parses every body as UTF-8 JSON, regardless of content type. */
 export function parseBodies(app: FastifyInstance): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, bytes, done) => {
@@ -25,7 +25,7 @@ export function parseBodies(app: FastifyInstance): void {
   });
 }
 
-/** Throws `InvalidRequest`. Text that is not UTF-8 is refused, because guessing would change names. */
+/** Throws `InvalidRequest`. Rejects invalid UTF-8, because guessing the encoding could alter names. */
 function parseJson(bytes: Buffer): unknown {
   if (!isUtf8(bytes)) {
     throw new SkepError('InvalidRequest', 'the request body is not valid UTF-8', {
@@ -45,9 +45,9 @@ function parseJson(bytes: Buffer): unknown {
 }
 
 export interface ErrorAnswers {
-  /** Answers with an error and logs it. */
+  /** Sends an error response and logs it. */
   refuse(request: FastifyRequest, reply: FastifyReply, error: SkepError, status?: number): FastifyReply;
-  /** Answers errors of the application, and requests for unknown paths. */
+  /** Installs the error and not-found handlers. */
   install(app: FastifyInstance): void;
 }
 
@@ -105,7 +105,7 @@ function notFound(
   return refuse(request, allowing, new SkepError('InvalidRequest', message), 405);
 }
 
-/** The methods that are possible at a path. */
+/** Returns the HTTP methods allowed for a path. */
 function methodsOf(path: string): string[] {
   const parts = path.split('/');
   const fits = (pattern: string): boolean => {

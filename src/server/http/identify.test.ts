@@ -1,4 +1,4 @@
-/** Who may speak to a store that was restored from a backup. */
+/** Tests which certificates are accepted after a restore from backup. */
 import { expect, onTestFinished, test } from 'vitest';
 import { type Holder, holderOf, startTlsServer } from '../../../test/kit/tls-server.ts';
 import type { Role } from '../../model/identity.ts';
@@ -24,11 +24,11 @@ async function restoredServer(keepsSerials: boolean) {
   return { nameOf, known, unknown, cell, later };
 }
 
-test('a certificate of a user that the backup does not know is refused, because nobody could revoke it', async () => {
+test('rejects a user certificate that is missing from the backup, since it could not be revoked', async () => {
   const { nameOf, known, unknown, cell, later } = await restoredServer(true);
   await expect(nameOf(unknown)).rejects.toThrow('the certificate for bob is newer than the backup');
   expect(await Promise.all([known, later].map(nameOf))).toEqual(['ann', 'bob']);
-  // A host that joined after the backup is still known by its name.
+  // A host that joined after the backup is still authenticated.
   await expect(nameOf(cell)).rejects.toThrow('host-b (cell) is not allowed to');
 });
 
@@ -53,7 +53,7 @@ async function recoveredServer() {
   return { nameOf, old, user, at, signedBy };
 }
 
-test('after a restore on new hosts, every old host is refused, and one that is added later is not', async () => {
+test('after a restore on new hosts, rejects the old hosts but accepts ones added later', async () => {
   const { nameOf, old, user, at, signedBy } = await recoveredServer();
   await expect(nameOf(old)).rejects.toThrow('the cluster was restored on other hosts, and host-b is not one');
   expect([await nameOf(user), await nameOf(await signedBy(at, 'bob', 'admin'))]).toEqual(['ann', 'bob']);
@@ -63,7 +63,7 @@ test('after a restore on new hosts, every old host is refused, and one that is a
 });
 
 test.each([undefined, 5])(
-  'what an old cluster signs after the restore does not count (it was itself restored at: %s)',
+  'rejects certificates that the old cluster signs after the restore (old cluster restored at: %s)',
   async (recoveredAt) => {
     const { nameOf, signedBy } = await recoveredServer();
     await expect(nameOf(await signedBy(recoveredAt, 'host-b', 'cell'))).rejects.toThrow('host-b is not one');

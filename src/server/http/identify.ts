@@ -1,4 +1,4 @@
-/** Finds out who sends a request: by the certificate of the TLS connection, or by a ticket on the local socket. */
+/** Identifies the caller by TLS client certificate, or by ticket on the local socket. */
 import { hash, type X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
@@ -14,8 +14,8 @@ import { isSignedSince } from '../../model/recovery.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Tickets } from '../context.ts';
 
-// Browsers are refused. Without TLS, everybody on this machine may use the API, so a web page could otherwise send
-// commands to the cluster. Pages cannot remove the headers that browsers add.
+// Browsers are rejected. Without TLS anyone on this machine may use the API, so a web page could otherwise control the
+// cluster. Pages cannot remove the headers that browsers add.
 
 /** Throws `Unauthorized` when a browser sent the request. */
 export function refuseBrowsers(request: IncomingMessage): void {
@@ -26,8 +26,8 @@ export function refuseBrowsers(request: IncomingMessage): void {
   });
 }
 
-// Connections of the local socket, as listen.ts marked them. A missing address is no proof: a TCP connection that has
-// just ended has none either.
+// Local socket connections, marked by listen.ts. A missing address is not enough, because a just-closed TCP connection
+// has none either.
 
 const local = new WeakSet<Socket>();
 
@@ -35,7 +35,7 @@ export const markLocal = (socket: Socket): void => void local.add(socket);
 const isLocal = (socket: Socket): boolean => local.has(socket);
 
 interface IdentifyOptions {
-  /** Without TLS, everybody who can connect may do everything. The server then listens only on this machine. */
+  /** Without TLS, anyone who can connect has full access. The server then listens on loopback only. */
   readonly isOpen: boolean;
   readonly clusterId: string;
   readonly replica: { readonly state: ClusterState };
@@ -48,7 +48,7 @@ interface IdentifyOptions {
 export type Identify = (request: IncomingMessage) => Caller;
 
 const rootRoles: readonly Role[] = ['admin', 'console'];
-/** A certificate cannot change during a connection, and reading it costs more than a small request. */
+/** Cached per connection, because reading a certificate costs more than a small request. */
 const certificates = new WeakMap<TLSSocket, X509Certificate | 'none'>();
 
 export function identifier(options: IdentifyOptions): Identify {
@@ -89,7 +89,7 @@ function localCaller({ tickets, isOpen, socketRoles }: IdentifyOptions, request:
   return nobody(undefined, `the local socket requires authentication: ${why}`);
 }
 
-/** The certificate of the other end, valid or not. */
+/** Returns the peer's certificate, valid or not. */
 function peerCertificate(socket: TLSSocket): X509Certificate | undefined {
   const known = certificates.get(socket) ?? socket.getPeerX509Certificate() ?? 'none';
   certificates.set(socket, known);
@@ -133,14 +133,17 @@ function tlsCaller(options: IdentifyOptions, socket: TLSSocket, address: string)
   };
 }
 
-/** The restored store has no record of such a certificate, so nobody could list or revoke it. Hosts are let in, so that they can return. */
+/**
+ * True for a user certificate missing from the restored store, which could not be listed or revoked. Hosts are exempt
+ * so that they can rejoin.
+ */
 function isLostInRestore({ restored }: ClusterState, roles: readonly Role[], certificate: X509Certificate) {
   const { at, userSerials } = restored?.value ?? {};
   if (at === undefined || userSerials === undefined || hasHostRole(roles)) return false;
   return madeBy(certificate.validFromDate.getTime()) < at && !userSerials.includes(certificate.serialNumber);
 }
 
-/** It has no role. Only the route by which a host returns looks at its key. */
+/** An expired caller has no roles. Only the route for rejoining hosts uses its key. */
 function expiredCaller({ subjectAltName, publicKey, validToDate }: X509Certificate, address: string): Caller {
   const ended = `expired at ${validToDate.toISOString()}`;
   const identity = identityOfNames(subjectAltName);
@@ -151,7 +154,10 @@ function expiredCaller({ subjectAltName, publicKey, validToDate }: X509Certifica
   return { ...nobody(address, `the certificate for ${name} ${ended}`), expired };
 }
 
-/** The old cluster has the same CA, and may still run. Of its certificates, only those of users from before count. */
+/**
+ * The old cluster shares the CA and may still be running. Of its certificates, only user certificates issued before the
+ * restore are accepted.
+ */
 function whyOfOldCluster(
   { recovery }: ClusterState,
   { name, roles }: Identity,
@@ -164,11 +170,11 @@ function whyOfOldCluster(
   return `the certificate for ${name} was issued by the old cluster after the restore. An admin must add the user again`;
 }
 
-/** The server certificate of a removed server is still valid for a cell. */
+/** A removed server's certificate remains valid for the cell role. */
 const whyNoServer = ({ name, at, by }: Revocation): string =>
   `${name} was removed as a server at ${new Date(at).toISOString()} (${by}): its certificate is now only valid for a regular host`;
 
-/** Why a certificate is not valid. Undefined: it is valid. */
+/** Returns the reason a certificate is invalid, or undefined if it is valid. */
 function refusalOf(
   { clock, replica }: IdentifyOptions,
   socket: TLSSocket,
@@ -204,10 +210,7 @@ export function hasLapsed(state: ClusterState, socket: Socket, now: number): boo
   return isRevoked || now >= certificate.validToDate.getTime();
 }
 
-/**
- * Whether the certificate of a connection comes from a CA that is no longer valid. It was still valid when the
- * connection began.
- */
+/** Whether the connection's certificate was issued by a CA that has been distrusted since the handshake. */
 export function isOfDropped(socket: Socket, trusted: readonly X509Certificate[]): boolean {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return false;
   const certificate = peerCertificate(socket);

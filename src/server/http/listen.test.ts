@@ -40,13 +40,13 @@ const listen = (options: Partial<ListenOptions>) =>
     ...options,
   });
 
-test('the socket is for root and its group, and goes with the server', async () => {
+test('the socket is restricted to its owner and group, and is removed on close', async () => {
   expect(statSync(server.socketPath).mode & 0o777).toBe(0o660);
   await server.listening.close();
   expect(existsSync(server.socketPath)).toBe(false);
 });
 
-test('a stale socket is replaced, a live one and a file are refused', async () => {
+test('replaces a stale socket, but not a live one or a regular file', async () => {
   const stale = join(folder, 'stale.sock');
   const script = `require('net').createServer().listen(${JSON.stringify(stale)}, () => process.kill(process.pid, 'SIGKILL'))`;
   spawnSync(process.execPath, ['-e', script]);
@@ -61,7 +61,7 @@ test('a stale socket is replaced, a live one and a file are refused', async () =
   expect(await refusal(listen({ socketPath: file }))).toMatchObject({ code: 'InvalidConfig' });
 });
 
-test('a port that is taken and an address that is not ours are refused with what to do', async () => {
+test('rejects a port in use or a non-local address, naming the setting', async () => {
   const port = Number(server.listening.address.split(':')[1]);
   const taken = await refusal(listen({ port }));
   expect(taken).toMatchObject({ code: 'ResourceConflict', field: 'port' });
@@ -72,7 +72,7 @@ test('a port that is taken and an address that is not ours are refused with what
   });
 });
 
-test('what is not HTTP is answered in JSON', async () => {
+test('responds to non-HTTP input with a JSON error', async () => {
   const answer = await new Promise<string>((resolve, reject) => {
     const connection = connect(server.socketPath, () => connection.write('nonsense\r\n\r\n'));
     let text = '';
@@ -84,7 +84,7 @@ test('what is not HTTP is answered in JSON', async () => {
   expect(answer).toContain('"InvalidRequest"');
 });
 
-test('an agent that does not run is told with how to start it', async () => {
+test('explains how to start the agent when it is not running', async () => {
   const dead = createClient({ socketPath: '/nonexistent/skep.sock', dial: wsDial, clock: systemClock });
   for (const make of [
     () => dead.call('status', {}, { signal }),
@@ -100,11 +100,11 @@ test('an agent that does not run is told with how to start it', async () => {
   expect(error.message).toContain('127.0.0.1:1');
 });
 
-test.skipIf(because(noRoot))('a socket that may not be opened says which group to join', async () => {
+test.skipIf(because(noRoot))('a permission error on the socket names the group to join', async () => {
   chmodSync(server.socketPath, 0o600);
   const file = new URL('../../client/client.ts', import.meta.url).pathname;
   const base = new URL('../../base/node/', import.meta.url).pathname;
-  // Root may open everything, so somebody else has to try.
+  // Root bypasses permissions, so connect as another user.
   chmodSync(join(server.socketPath, '..'), 0o755);
   const script = `
     const [{ createClient }, { systemClock }, { wsDial }] = await Promise.all([
@@ -123,7 +123,7 @@ test.skipIf(because(noRoot))('a socket that may not be opened says which group t
   });
 });
 
-test('a server that never answers runs into the deadline', async () => {
+test('times out when the server never responds', async () => {
   const silent = createServer(() => undefined);
   const path = join(folder, 'silent.sock');
   await new Promise<void>((resolve) => silent.listen(path, resolve));
@@ -134,7 +134,7 @@ test('a server that never answers runs into the deadline', async () => {
   silent.close();
 });
 
-test('something else that speaks HTTP is told apart from an agent', async () => {
+test('detects an HTTP server that is not a Skep agent', async () => {
   const other = createServer((_request, response) => response.end('<html>'));
   const path = join(folder, 'other.sock');
   await new Promise<void>((resolve) => other.listen(path, resolve));
@@ -145,13 +145,13 @@ test('something else that speaks HTTP is told apart from an agent', async () => 
   other.close();
 });
 
-test('an address that is none', () => {
+test('rejects an invalid server address', () => {
   expect(() => createClient({ baseUrl: 'nonsense', dial: wsDial, clock: systemClock })).toThrow(
     'invalid server address',
   );
 });
 
-test('a client that does not answer its end does not hold up the server', async () => {
+test('a client that ignores the close handshake does not block shutdown', async () => {
   const mute = connect(server.socketPath);
   mute.write(
     'GET /v1/watch?kind=lrps HTTP/1.1\r\nhost: x\r\nconnection: Upgrade\r\nupgrade: websocket\r\n' +

@@ -20,10 +20,10 @@ export interface ListenOptions {
   /** Members of this group can use the socket. If there is no such group, only root can. */
   readonly socketGroup: string;
   readonly host: string;
-  /** 0: the kernel chooses one. */
+  /** Use 0 to let the kernel choose a port. */
   readonly port: number;
   readonly log: Log;
-  /** Without it, TCP has no TLS and listens only on this machine. */
+  /** If unset, the TCP listener is plain HTTP on loopback only. */
   readonly tls?: TlsListening | undefined;
 }
 
@@ -36,7 +36,7 @@ export interface TlsListening {
 export interface Listening {
   /** The TCP address: `host:port`. */
   readonly address: string;
-  /** Takes no new connections, ends the existing ones, and closes the API. */
+  /** Stops accepting connections, closes existing ones and closes the API. */
   close(): Promise<void>;
 }
 
@@ -55,7 +55,7 @@ export async function listenApi(api: Api, options: ListenOptions): Promise<Liste
     stopGuard();
     const closing = servers.map(closeServer);
     await api.close();
-    // A connection that still exists does not react, and must not keep the agent from stopping.
+    // Any remaining connection is unresponsive and must not block shutdown.
     for (const connection of connections) connection.destroy();
     await Promise.all(closing);
   };

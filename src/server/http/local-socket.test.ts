@@ -1,4 +1,4 @@
-/** The local socket of a cluster with TLS: whoever is at the other end proves it. */
+/** Tests authentication on the local socket of a TLS cluster. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { because, noRoot } from '../../../test/kit/skips.ts';
 import { startTlsServer, type TlsServer } from '../../../test/kit/tls-server.ts';
@@ -13,28 +13,31 @@ beforeAll(async () => {
 });
 afterAll(() => server.close());
 
-test('without proof nothing but the version is told', async () => {
+test('only the version is available without a ticket', async () => {
   await server.local(false).call('version', {}, limits);
   await expect(server.local(false).call('status', {}, limits)).rejects.toMatchObject({
     code: 'Unauthenticated',
   });
 });
 
-test.skipIf(because(noRoot))('root is admin and may enter; calls and sockets use one proof', async () => {
-  const local = server.local(true);
-  expect(await local.call('whoAmI', {}, limits)).toEqual({
-    name: 'uid 0',
-    roles: ['admin', 'console'],
-    how: 'socket',
-  });
-  await local.call('listTokens', {}, limits);
-  const feed = local.watch({ kind: 'lrps' }, limits)[Symbol.asyncIterator]();
-  expect(await feed.next()).toMatchObject({ value: { type: 'snapshot' } });
-  await feed.return?.();
-});
+test.skipIf(because(noRoot))(
+  'root gets the admin and console roles, for both requests and WebSockets',
+  async () => {
+    const local = server.local(true);
+    expect(await local.call('whoAmI', {}, limits)).toEqual({
+      name: 'uid 0',
+      roles: ['admin', 'console'],
+      how: 'socket',
+    });
+    await local.call('listTokens', {}, limits);
+    const feed = local.watch({ kind: 'lrps' }, limits)[Symbol.asyncIterator]();
+    expect(await feed.next()).toMatchObject({ value: { type: 'snapshot' } });
+    await feed.return?.();
+  },
+);
 
 test.skipIf(because(noRoot))(
-  'a session that began on the socket goes on over TLS with the same rights',
+  'a session started on the socket continues over TLS with the same roles',
   async () => {
     const { key, request } = await x509Maker.request('uid-0');
     const { pass } = await server.local(true).call('enter', { body: { request } }, limits);
@@ -52,8 +55,8 @@ test.skipIf(because(noRoot))(
   },
 );
 
-test('a proof that has run out is made again', async () => {
-  // A server of its own: what it signs after hours that nobody else's clock has seen is not valid yet.
+test('renews an expired ticket', async () => {
+  // Use a separate server: once its clock is advanced, the certificates it signs are not yet valid for other tests.
   const later = await startTlsServer();
   onTestFinished(() => later.close());
   const local = later.local(true);

@@ -22,7 +22,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(base, { recursive: true, force: true }));
 
-test('who makes the file has proved its user, for every call from then on', () => {
+test('creating the file authenticates its user for all later calls', () => {
   const { file, ticket } = tickets.challenge();
   writeFileSync(file, ticket);
   expect(tickets.userOf(ticket)).toBe(me);
@@ -30,17 +30,17 @@ test('who makes the file has proved its user, for every call from then on', () =
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test.skipIf(because(noRoot))("it is the file's owner that counts", () => {
+test.skipIf(because(noRoot))("identifies the user by the file's owner", () => {
   const { file, ticket } = tickets.challenge();
   writeFileSync(file, ticket);
   chownSync(file, 4_242, 4_242);
   expect(tickets.userOf(ticket)).toBe(4_242);
 });
 
-test('a file that was not made, or says something else, proves nothing', () => {
+test('rejects a missing file or one with the wrong content', () => {
   const first = tickets.challenge();
   expect(tickets.userOf(first.ticket)).toBeUndefined();
-  // A ticket that failed once stays useless.
+  // A failed ticket cannot be retried.
   writeFileSync(first.file, first.ticket);
   expect(tickets.userOf(first.ticket)).toBeUndefined();
   const second = tickets.challenge();
@@ -49,7 +49,7 @@ test('a file that was not made, or says something else, proves nothing', () => {
   expect(tickets.userOf('made-up')).toBeUndefined();
 });
 
-test('a link to a file of somebody else proves nothing, even with the right text in it', () => {
+test('rejects symlinks and hard links, even with the right content', () => {
   const elsewhere = join(base, 'of-another');
   const soft = tickets.challenge();
   writeFileSync(elsewhere, soft.ticket);
@@ -61,7 +61,7 @@ test('a link to a file of somebody else proves nothing, even with the right text
   expect(tickets.userOf(hard.ticket)).toBeUndefined();
 });
 
-test('challenges and tickets run out, and leave no file', async () => {
+test('challenges and tickets expire and leave no files', async () => {
   const late = tickets.challenge();
   writeFileSync(late.file, late.ticket);
   await clock.advance(10_000);
@@ -74,7 +74,7 @@ test('challenges and tickets run out, and leave no file', async () => {
   expect(tickets.userOf(ticket)).toBeUndefined();
 });
 
-test('so many wait at most', () => {
+test('limits the number of pending challenges', () => {
   for (let i = 0; i < 256; i++) tickets.challenge();
   expect(() => tickets.challenge()).toThrow(/too many concurrent/);
 });

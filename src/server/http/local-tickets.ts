@@ -1,9 +1,9 @@
 /**
- * Proves who the user on the local socket is. Node cannot ask the kernel for that. So the server names a file and a
- * ticket, and the user creates the file with the ticket in it. The owner of the file is the user.
+ * Authenticates users on the local socket, since Node cannot read peer credentials. The server issues a file name and a
+ * ticket, the user writes the ticket to that file, and the file's owner identifies the user.
  *
- * Nobody can fake this: a link to another user's file has the wrong content, and nobody can delete the files of others
- * in this directory.
+ * This cannot be forged: a link to another user's file has the wrong content, and users cannot delete each other's
+ * files in this directory.
  */
 import {
   chmodSync,
@@ -24,22 +24,22 @@ import { type Rng, randomName } from '../../base/core/rng.ts';
 import type { Log } from '../../base/log.ts';
 import type { Tickets } from '../context.ts';
 
-/** The file must exist within this time. */
+/** Time limit for creating the file. */
 const challengeMs = 10_000;
-/** How long a proved ticket is valid. */
+/** Lifetime of a verified ticket. */
 const ticketMs = 12 * 60 * 60_000;
 const maxWaiting = 256;
 const maxProved = 4_096;
-/** 52 of 36 characters are 268 bits. */
+/** 52 base-36 characters give 268 bits. */
 const ticketLength = 52;
 
 export interface TicketsOptions {
   /** The directory is created beside the socket. */
   readonly folder: string;
-  /** The group that can open the socket. Undefined: only root. */
+  /** The group that can open the socket. If undefined, only root can. */
   readonly groupId: number | undefined;
   readonly clock: Clock;
-  /** Nobody must be able to guess its values. */
+  /** Must be unpredictable. */
   readonly rng: Rng;
   readonly log: Log;
 }

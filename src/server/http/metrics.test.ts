@@ -1,4 +1,4 @@
-/** Metrics of an API with a store in memory: what is counted, and that `/metrics` answers when nothing else does. */
+/** Tests API metrics on an in-memory store, including that `/metrics` works before the server is ready. */
 import type { IncomingMessage } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
@@ -25,7 +25,7 @@ const scrape = async (): Promise<{ status: number; type: string | null; lines: s
   return { status: answer.status, type: answer.headers.get('content-type'), lines: text.split('\n') };
 };
 
-test('requests are counted by pattern and status, never by what was asked for', async () => {
+test('counts requests by route pattern and status, never by actual path', async () => {
   await fetch(`http://${api.listening.address}/v1/lrps/secret-name`);
   await fetch(`http://${api.listening.address}/v1/lrps/other-name`);
   await fetch(`http://${api.listening.address}/no/such/path-at-all`);
@@ -37,7 +37,7 @@ test('requests are counted by pattern and status, never by what was asked for', 
   expect(lines.join('\n')).not.toMatch(/secret-name|path-at-all/);
 });
 
-test('answers while the server is not ready for anything else', async () => {
+test('serves metrics before the server is ready', async () => {
   api.notReady = 'loading the cluster state';
   try {
     expect((await scrape()).status).toBe(200);
@@ -47,14 +47,14 @@ test('answers while the server is not ready for anything else', async () => {
   }
 });
 
-test('a browser’s page cannot read them', async () => {
+test('rejects requests from browsers', async () => {
   const answer = await fetch(`http://${api.listening.address}/metrics`, {
     headers: { origin: 'http://evil' },
   });
   expect(answer.status).toBe(403);
 });
 
-test('[diego 286] records, fresh domains, links, the store and its size are looked up at a scrape', async () => {
+test('[diego 286] reads records, fresh domains, connections, and store health and size at scrape time', async () => {
   await api.client.call('upsertDomain', { params: { name: 'mine' }, body: { ttlSeconds: 0 } }, api);
   await api.seed({
     puts: [
@@ -102,7 +102,7 @@ test('[diego 286] records, fresh domains, links, the store and its size are look
   expect(told).toEqual([]);
 });
 
-test('[diego 296] sockets are counted by kind while they are open, and who was too slow', async () => {
+test('[diego 296] counts open sockets by kind, and slow consumers', async () => {
   const metrics = metricRegistry(new Set(['server']));
   const { left } = socketPair();
   const accept = meteredAccept(async () => left, metrics);

@@ -16,7 +16,7 @@ export interface ServeMetricsOptions {
   readonly log: Log;
 }
 
-/** Adds the route. It also answers while the server is not ready. Every request is counted by route and status. */
+/** Adds the route, which works even before the server is ready, and counts every request by route and status. */
 export function serveMetrics({ app }: Pick<Api, 'app'>, { metrics, log }: ServeMetricsOptions): void {
   app.get(metricsPath, async (_request, reply) => {
     reply.type(metricsContentType);
@@ -25,7 +25,7 @@ export function serveMetrics({ app }: Pick<Api, 'app'>, { metrics, log }: ServeM
     );
   });
   app.addHook('onResponse', async ({ method, routeOptions }, reply) => {
-    // The pattern of the route, such as `GET /v1/lrps/:guid`, so that there are not too many values.
+    // Label by route pattern, such as `GET /v1/lrps/:guid`, to keep cardinality low.
     const route = routeOptions.url === undefined ? 'unknown' : `${method} ${routeOptions.url}`;
     metrics.count('skep_server_requests_total', { route, status: String(reply.statusCode) });
     metrics.observe('skep_server_request_duration_seconds', { route }, reply.elapsedTime / 1_000);
@@ -34,7 +34,10 @@ export function serveMetrics({ app }: Pick<Api, 'app'>, { metrics, log }: ServeM
 
 type Accept = ApiOptions['accept'];
 
-/** Counts the open WebSockets by kind. Each is a request too, but its length says nothing about the server. */
+/**
+ * Counts open WebSockets by kind. Each also counts as a request, but its duration is not recorded because it does not
+ * reflect latency.
+ */
 export function meteredAccept(accept: Accept, metrics: Metrics): Accept {
   const open = new Map<string, number>();
   const raise = (kind: string, by: number): void => void open.set(kind, (open.get(kind) ?? 0) + by);

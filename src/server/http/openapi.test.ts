@@ -20,14 +20,14 @@ async function ask(holder: TlsSource) {
   }
 }
 
-test('a viewer gets the document of the reference', async () => {
+test('serves the reference OpenAPI document to a viewer', async () => {
   const answer = await ask(await server.holder('vera', ['viewer']));
   const file = readFileSync(new URL('../../../docs/reference/openapi.json', import.meta.url), 'utf8');
   expect(answer?.headers.get('content-type')).toBe('application/json; charset=utf-8');
   expect(answer?.body === file).toBe(true);
 });
 
-test('a caller without a certificate does not', async () => {
+test('rejects a caller without a certificate', async () => {
   const answer = await ask({ current: () => ({ ca: server.authorities.cluster.certificate }) });
   expect(answer?.status).toBe(401);
 });

@@ -1,4 +1,4 @@
-/** `GET /v1/openapi.json`. Each request reads the file, so it costs nothing while nobody asks. */
+/** Serves `GET /v1/openapi.json`. The file is read on each request, so it uses no memory otherwise. */
 import { readFile } from 'node:fs/promises';
 import type { FastifyInstance } from 'fastify';
 import { type Limit, openApiPath } from '../../api/paths.ts';

@@ -1,4 +1,4 @@
-/** The handlers of all topics. A route without a handler does not compile. */
+/** Maps every route to its handler. A missing handler is a compile error. */
 
 import type { RouteName } from '../../api/endpoints.ts';
 import { grantHandlers } from '../access/grant-handlers.ts';

@@ -16,7 +16,7 @@ test('messages arrive in order', async () => {
   expect(seen).toEqual([0, 1, 2, 3, 4].map((i) => `{"i":${i}}`));
 });
 
-test('[diego 293] a client that falls behind is told and disconnected; another is not affected', async () => {
+test('[diego 293] disconnects a slow client with a reason, without affecting others', async () => {
   const slow = socketPair({ maxQueued: 1 });
   const quick = socketPair({ maxQueued: 1 });
   const seen: unknown[] = [];
@@ -36,7 +36,7 @@ test('[diego 293] a client that falls behind is told and disconnected; another i
   await reading;
 });
 
-test('a client that has gone is no error', async () => {
+test('ignores messages for a disconnected client', async () => {
   const { left, right } = socketPair({ maxQueued: 1 });
   const outbox = createOutbox(left, 10, silentLog);
   for (let i = 0; i < 5; i++) outbox.push(i);

@@ -1,12 +1,11 @@
 /**
- * Sends messages to one client without ever waiting. If the client is too slow, it is disconnected, and must connect
- * again to get all data.
+ * A non-blocking send queue for one client. A client that falls behind is disconnected and must reconnect to resync.
  */
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { Socket } from '../../base/socket.ts';
 
-/** The code for a client that was too slow. */
+/** WebSocket close code for a slow client. */
 export const tooSlowCode = 4429;
 
 export interface Outbox {

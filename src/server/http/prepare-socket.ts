@@ -1,7 +1,4 @@
-/**
- * Checks a request for a WebSocket and prepares it. Everything that can be refused is refused here, before the
- * WebSocket is open.
- */
+/** Validates and prepares a WebSocket request, so that rejections happen before the upgrade. */
 
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
@@ -58,7 +55,7 @@ export interface Prepared {
 
 /** For queries, and for clients that only listen. */
 const questionMaxBytes = 64 * 1024;
-/** For reports of cells. The largest one asks about 2,000 containers. */
+/** For cell reports. The largest lists 2,000 containers. */
 const reportMaxBytes = 1024 * 1024;
 /** For data that goes to a container or a host, such as typed input or a release. */
 const inputMaxBytes = 16 * 1024 * 1024;
@@ -71,7 +68,7 @@ const isForCells = ({ pathname }: URL): boolean =>
 
 const urlOf = (request: IncomingMessage): URL => new URL(request.url ?? '/', 'http://skep');
 
-/** Finds out who asks. Throws when they may not, and when it is not a request for a WebSocket. */
+/** Identifies the caller. Throws if they are unauthorized or the request is not a WebSocket upgrade. */
 export function callerOfSocket(
   options: ApiOptions,
   request: IncomingMessage,
@@ -79,13 +76,13 @@ export function callerOfSocket(
   refuseBrowsers(request);
   const caller = { ...options.identify(request), requestId: assignRequestId(request) };
   const isCell = isForCells(urlOf(request));
-  // `limitedSocket` decides about a user for one application.
+  // Application-scoped users are checked later, by `limitedSocket`.
   authorizeLimited(caller, isCell ? 'cell' : 'read');
   refuseNoWebSocket(request);
   return { caller, isCell };
 }
 
-/** Throws the refusal. */
+/** Throws if the request is rejected. */
 export async function prepareSocket(
   whole: ApiOptions,
   views: ViewHub,
@@ -166,7 +163,7 @@ function prepareCellStream(options: Pick<ApiOptions, 'dispatcher'>, url: URL, ca
 
 const listening = (serve: Prepared['serve']): Prepared => ({ serve, maxMessageBytes: questionMaxBytes });
 
-/** Throws `InvalidRequest` when it is not a request for a WebSocket of version 13. */
+/** Throws `InvalidRequest` unless this is a WebSocket version 13 upgrade. */
 function refuseNoWebSocket({ method, headers }: IncomingMessage): void {
   const version = headers['sec-websocket-version'];
   const isKey = /^[+/0-9A-Za-z]{22}==$/.test(headers['sec-websocket-key'] ?? '');
@@ -176,7 +173,7 @@ function refuseNoWebSocket({ method, headers }: IncomingMessage): void {
   });
 }
 
-/** Reserves a place for the view first, so that one view too many is refused with a reason. */
+/** Reserves a slot before the upgrade, so a view over the limit is rejected with a reason. */
 async function prepareView(
   options: ApiOptions,
   views: ViewHub,
@@ -191,14 +188,17 @@ async function prepareView(
 
 const endReportedMs = 2_000;
 
-/** What to call when somebody reads a log: that of a failed task is no news then. A viewer must not change even that. */
+/**
+ * Returns a callback that marks a failed task as seen when its log is read. A no-op for viewers, who may not change
+ * anything.
+ */
 function seeing(options: ApiOptions, { kind, task, target }: StreamQuery, who: Caller): () => Promise<void> {
   if (kind !== 'logs' || !task || !may(who, 'change')) return () => Promise.resolve();
   const call = { actor: who.actor, signal: new AbortController().signal };
   return () => noteSeen(options, target, call);
 }
 
-/** Opens the stream at the cell first. Only then is the client told that it is open. */
+/** Opens the stream on the cell before accepting the client's upgrade. */
 async function prepareStream(
   options: ApiOptions,
   query: Query,
@@ -245,7 +245,7 @@ async function prepareStream(
   return {
     serve: async (socket) => {
       await connectSockets(socket, cellSocket, options.log);
-      // Who followed a task to its end has seen how it ended, which its cell reports a moment later.
+      // A user who followed the log to the end has seen the outcome, but the cell reports it slightly later.
       if (checked.follow) options.clock.after(endReportedMs, () => void seen());
     },
     abandon: () => cellSocket.close(1001, 'the client disconnected'),
@@ -253,7 +253,7 @@ async function prepareStream(
   };
 }
 
-/** The text for the event log. Undefined: this action changes nothing. */
+/** Event message for each action, or undefined if the action is not logged. */
 const upgradeMessages: Readonly<Record<UpgradeAction, string | undefined>> = {
   install: 'is installing another Skep version',
   rollback: 'is rolling back to the previous Skep version',
@@ -261,7 +261,7 @@ const upgradeMessages: Readonly<Record<UpgradeAction, string | undefined>> = {
   last: undefined,
 };
 
-/** The event log says who upgrades a host before the upgrade begins. */
+/** Records who is upgrading a host before the upgrade starts. */
 async function noteUpgrade(
   options: ApiOptions,
   cellId: CellId,

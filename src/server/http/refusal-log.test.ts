@@ -11,7 +11,7 @@ function world() {
 const denied = (from: string) =>
   ({ code: 'Unauthorized', from, what: 'POST /v1/lrps', reason: 'may not' }) as const;
 
-test('the first of an address is told at once, the next are counted and told with the one after the pause', async () => {
+test("logs an address's first rejection immediately, and the suppressed count after the quiet period", async () => {
   const { clock, lines, refusals } = world();
   for (let i = 0; i < 1_000; i++) refusals.note(denied('10.0.0.5'));
   expect(lines).toHaveLength(1);
@@ -26,7 +26,7 @@ test('the first of an address is told at once, the next are counted and told wit
   expect(lines[2]?.fields).toMatchObject({ from: '10.0.0.5', moreBefore: 999 });
 });
 
-test('a thousand addresses fill neither the log nor the memory', async () => {
+test('bounds the log for a thousand distinct addresses', async () => {
   const { clock, lines, refusals } = world();
   for (let i = 0; i < 1_000; i++) refusals.note(denied(`10.0.${i >> 8}.${i & 255}`));
   expect(lines).toHaveLength(257);
@@ -35,7 +35,7 @@ test('a thousand addresses fill neither the log nor the memory', async () => {
   expect(lines.length).toBeLessThanOrEqual(2 * 257);
 });
 
-test('what is not there or in conflict is an ordinary answer; long texts are cut', () => {
+test('ignores not-found and conflict errors, and truncates long text', () => {
   const { lines, refusals } = world();
   refusals.note({ ...denied('a'), code: 'ResourceNotFound' });
   refusals.note({ ...denied('a'), code: 'ResourceConflict' });

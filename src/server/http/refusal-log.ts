@@ -1,6 +1,6 @@
 /**
- * Logs the requests that the API refused. An attacker must not fill the disk with this. So after the first line about
- * an address and an error code, further ones are only counted for ten seconds.
+ * Logs rejected API requests. To stop an attacker from filling the disk, repeats of the same address and error code are
+ * only counted for the next ten seconds.
  */
 import type { Clock } from '../../base/clock.ts';
 import type { ErrorCode } from '../../base/core/errors.ts';
@@ -10,7 +10,7 @@ export interface Refusal {
   readonly code: ErrorCode;
   /** The address of the caller. Undefined on the local socket. */
   readonly from: string | undefined;
-  /** Who asked, as in the event log: `alice (viewer, certificate) from 10.0.0.5`. Absent when nobody was identified. */
+  /** The caller, in event log format: `alice (viewer, certificate) from 10.0.0.5`. Absent if unidentified. */
   readonly actor?: string | undefined;
   /** `GET /v1/lrps`, or `a connection`. */
   readonly what: string;
@@ -29,7 +29,7 @@ const textMaxChars = 200;
 
 /** These may be attacks. */
 const grave: ReadonlySet<ErrorCode> = new Set(['Unauthenticated', 'Unauthorized', 'TooLarge', 'Busy']);
-/** These are mistakes of programs. Other refusals, such as an unknown name, are ordinary answers and not logged. */
+/** Client bugs. Other errors, such as an unknown name, are normal responses and are not logged. */
 const mistakes: ReadonlySet<ErrorCode> = new Set(['InvalidRequest']);
 
 export function refusalLog(log: Log, clock: Clock): RefusalLog {
@@ -61,7 +61,7 @@ export function refusalLog(log: Log, clock: Clock): RefusalLog {
         requestId,
         what: what.slice(0, textMaxChars),
         reason: reason.slice(0, textMaxChars),
-        /** How many were not logged since the last line about this address and code. */
+        /** Number of lines suppressed since the last one for this address and code. */
         moreBefore: source.more === 0 ? undefined : source.more,
       };
       source.toldAt = now;
@@ -72,7 +72,7 @@ export function refusalLog(log: Log, clock: Clock): RefusalLog {
   };
 }
 
-/** Forgets those that were silent lately. */
+/** Removes sources whose quiet period has ended. */
 function forget(sources: Map<string, { toldAt: number }>, now: number): void {
   for (const [key, { toldAt }] of sources) if (now >= toldAt + quietMs) sources.delete(key);
 }

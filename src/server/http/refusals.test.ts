@@ -22,7 +22,7 @@ interface Answer {
   headers: Record<string, unknown>;
 }
 
-/** A request as no client of ours makes it. */
+/** Sends a raw HTTP request, bypassing the Skep client. */
 function raw(
   method: string,
   path: string,
@@ -117,12 +117,12 @@ describe('bad requests', () => {
     expect(answer.text).toContain('Unauthorized');
   });
 
-  test('more memory than any cell has is accepted', async () => {
+  test('accepts a service that needs more memory than any cell has', async () => {
     const { desired } = await desire({ memoryMb: 1_048_576 });
     expect(desired.memoryMb).toBe(1_048_576);
   });
 
-  test('[diego 86] a corrupt record is reported by status, refused by writes, and the rest goes on', async () => {
+  test('[diego 86] a corrupt record appears in the status and rejects writes, without affecting other records', async () => {
     await desire();
     await server.seed({ puts: [{ key: desiredKey('bad' as ProcessGuid), value: '{"v":1}' }] });
     const status = await server.client.call('status', {}, limits);
@@ -139,7 +139,7 @@ describe('bad requests', () => {
 });
 
 describe('trouble', () => {
-  test('without a quorum reads go on, stale, and writes are refused with a reason', async () => {
+  test('without quorum, serves stale reads and rejects writes', async () => {
     await desire();
     await server.loseQuorum();
     expect(await refusal(desire({ guid: 'more' }))).toMatchObject({ code: 'Unavailable' });
@@ -148,7 +148,7 @@ describe('trouble', () => {
     expect((await server.client.call('listLrps', { query: {} }, limits)).rows).toHaveLength(1);
   });
 
-  test('[diego 365] a server that is not ready says why; its version can be asked', async () => {
+  test('[diego 365] a server that is not ready explains why and still reports its version', async () => {
     server.notReady = 'etcd is starting';
     const error = await refusal(server.client.call('status', {}, limits));
     expect(error).toMatchObject({ code: 'Unavailable' });
@@ -156,7 +156,7 @@ describe('trouble', () => {
     expect((await server.client.call('version', {}, limits)).server).toBe('host-a');
   });
 
-  test('servers of an outside etcd cannot be joined', async () => {
+  test('rejects joinServer with an external etcd', async () => {
     const body = { server: 'b', peerUrl: 'http://127.0.0.2:7402' };
     expect(await refusal(server.client.call('joinServer', { body }, limits))).toMatchObject({
       code: 'InvalidRequest',

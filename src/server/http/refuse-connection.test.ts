@@ -19,7 +19,7 @@ class Connection extends EventEmitter {
   }
 }
 
-test('one too many ends the oldest of the address that has most, and nobody else', () => {
+test('at the limit, closes only the oldest connection from the busiest address', () => {
   const ended: string[] = [];
   const known = strangers((from) => void ended.push(from), 4);
   const good = new Connection('10.0.0.1', 1);
@@ -32,7 +32,7 @@ test('one too many ends the oldest of the address that has most, and nobody else
   expect(ended).toEqual(Array.from({ length: 47 }, () => '10.6.6.6'));
 });
 
-test('who has proved something, or has gone, takes no place', () => {
+test('authenticated and closed connections do not count towards the limit', () => {
   const known = strangers(() => undefined, 2);
   const friend = new Connection('10.0.0.1', 1);
   known.add(friend as never);

@@ -1,6 +1,6 @@
 /**
- * Handles connections that do not speak TLS or HTTP correctly, or show no certificate. They get an understandable
- * answer, a line in the log, and cannot use up all connections.
+ * Handles connections with bad TLS, bad HTTP or no certificate: sends a clear error, logs it and stops them from
+ * exhausting the server's connections.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { Server as TlsServer } from 'node:https';
@@ -12,16 +12,16 @@ import type { RefusalLog } from './refusal-log.ts';
 import { handshakeDeadlineMs } from './tls-options.ts';
 import { httpRefusal } from './upgrade.ts';
 
-// The first byte shows whether a client speaks TLS. If it does not, it probably speaks HTTP, so it gets the reason as
-// an HTTP answer. Otherwise its connection would just end.
+// The first byte shows whether a client uses TLS. If not, it is probably plain HTTP, so it gets an HTTP error instead
+// of an unexplained disconnect.
 
 /** The first byte of a TLS handshake. */
 const handshakeRecord = 0x16;
 
 interface FirstByteOptions {
-  /** A client that sends nothing for so long is disconnected. */
+  /** Timeout for the client's first byte. */
   readonly deadlineMs: number;
-  /** Answers a client that does not speak TLS, and ends the connection. */
+  /** Sends an error to a non-TLS client and closes the connection. */
   refuse(connection: Socket): void;
 }
 
@@ -32,7 +32,7 @@ function sortByFirstByte(server: TlsServer, { deadlineMs, refuse }: FirstByteOpt
   server.on('connection', (connection: Socket) => {
     const giveUp = (): void => void connection.destroy();
     connection.setTimeout(deadlineMs, giveUp);
-    // Without a listener, the error of a client that resets the connection would end the process.
+    // Without an error listener, a connection reset would crash the process.
     const lost = (): void => void connection.destroy();
     connection.on('error', lost);
     connection.once('readable', () => {
@@ -48,23 +48,20 @@ function sortByFirstByte(server: TlsServer, { deadlineMs, refuse }: FirstByteOpt
   });
 }
 
-// Only a limited number of connections without a certificate is kept. So nobody can block the others with thousands of
-// silent connections.
+// Unauthenticated connections are capped, so thousands of idle ones cannot lock out other clients.
 
-/** A new host, or a user without a certificate, needs such a connection for one second. */
+/** A new host or a user without a certificate needs one for only about a second. */
 const strangersMax = 1_024;
 
 interface Strangers {
-  /**
-   * Adds a connection without a certificate. If there are too many, the oldest connection of the busiest address ends.
-   */
+  /** Tracks an unauthenticated connection. At the limit, closes the oldest connection from the busiest address. */
   add(connection: Socket): void;
-  /** The connection has shown a valid certificate and no longer counts. */
+  /** Exempts a connection that has presented a valid certificate. */
   trust(connection: Pick<Socket, 'remoteAddress' | 'remotePort'>): void;
   readonly count: number;
 }
 
-/** @param ended called for each connection that had to end */
+/** @param ended called for each evicted connection */
 export function strangers(ended: (from: string) => void, max: number = strangersMax): Strangers {
   /** By address, then by port, the oldest first. */
   const byAddress = new Map<string, Map<number, Socket>>();
@@ -121,9 +118,9 @@ function note(refusals: RefusalLog, code: ErrorCode, from: string | undefined, r
 const lingerMs = 1_000;
 const refused = new WeakSet<Duplex>();
 
-/** Answers in HTTP and ends the connection. */
+/** Sends an HTTP error and closes the connection. */
 function refuse(refusals: RefusalLog, connection: Duplex, refusal: SkepError): void {
-  // Further data of this client cannot be HTTP either.
+  // Further data from this client triggers more parse errors, so respond only once.
   if (refused.has(connection)) return;
   refused.add(connection);
   const from = connection instanceof Socket ? connection.remoteAddress : undefined;
@@ -134,7 +131,7 @@ function refuse(refusals: RefusalLog, connection: Duplex, refusal: SkepError): v
   connection.resume();
 }
 
-/** Refuses requests that are not HTTP, too large or too slow. */
+/** Rejects malformed, oversized and slow requests. */
 export function refuseBadHttp(server: Server, refusals: RefusalLog): void {
   server.on('checkExpectation', (request: IncomingMessage, response: ServerResponse) => {
     const refusal = new SkepError('InvalidRequest', `"expect: ${request.headers.expect}" is not supported`);
@@ -149,7 +146,7 @@ export function refuseBadHttp(server: Server, refusals: RefusalLog): void {
   });
 }
 
-/** Translates an error of Node. */
+/** Converts a Node HTTP error to a `SkepError`. */
 function badHttp({ code, message }: NodeJS.ErrnoException): SkepError {
   if (code === 'HPE_HEADER_OVERFLOW') {
     return new SkepError('TooLarge', 'the request headers are larger than 16 KiB');
@@ -172,7 +169,10 @@ export function refuseBadTls(server: TlsServer, refusals: RefusalLog): void {
   });
 }
 
-/** A client counts until it has shown a valid certificate. Without TLS it counts until its first request. */
+/**
+ * Limits unauthenticated connections. Each counts until it presents a valid certificate or, without TLS, until its
+ * first request.
+ */
 export function boundStrangers(server: Server, refusals: RefusalLog): void {
   const known = strangers((from) =>
     note(refusals, 'Busy', from, 'too many unauthenticated connections; the oldest one was closed'),

@@ -1,4 +1,4 @@
-/** The id of a request, from the command line to events, logs and what a cell is told. */
+/** Tests that request IDs propagate from the CLI to events, logs and cell assignments. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -19,7 +19,7 @@ const fixture = cliFixture({ log });
 const as = (id: string, words: string) => fixture.skep(words.split(' '), { env: { SKEP_REQUEST_ID: id } });
 const get = (headers = {}) => fetch(`http://${fixture.api.listening.address}/v1/lrps?domain=a`, { headers });
 
-test('[diego 366] a request is logged with its id, path, status and duration, and its events are found', async () => {
+test("[diego 366] logs a request's ID, path, status and duration, and finds its events by ID", async () => {
   await as('deploy-1', 'run web app -n 0 -d');
   await as('deploy-2', 'run db app -n 0 -d');
   const fields = { requestId: 'deploy-1', method: 'POST', path: '/v1/lrps', status: 200 };
@@ -32,7 +32,7 @@ test('[diego 366] a request is logged with its id, path, status and duration, an
   expect((await fixture.skep(['events', '--request', 'other'])).err).toContain('No event');
 });
 
-test('every answer has an id: that of the client, or a new one', async () => {
+test("every response carries the client's request ID or a generated one", async () => {
   const idOf = async (headers = {}) => (await get(headers)).headers.get('skep-request-id');
   expect(await idOf({ 'skep-request-id': 'ci:7.a_b' })).toBe('ci:7.a_b');
   expect(new Set([await idOf(), await idOf(), null]).size).toBe(3);
@@ -43,20 +43,17 @@ test('every answer has an id: that of the client, or a new one', async () => {
   expect([broken.status, broken.headers.get('skep-request-id')]).toEqual([400, 'ci-8']);
 });
 
-test.each(['a b', '-a', 'a"b', 'ä', 'x'.repeat(65)])(
-  'the id %j is refused, and gets into no log',
-  async (id) => {
-    const answer = await get({ 'skep-request-id': id });
-    expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining('1 to 64 letters')]);
-    expect(lines.map(({ fields }) => fields['requestId'])).not.toContain(id);
-    expect(await as(`${id}\r\n`, 'ps')).toMatchObject({
-      code: 2,
-      err: expect.stringContaining('SKEP_REQUEST_ID'),
-    });
-  },
-);
+test.each(['a b', '-a', 'a"b', 'ä', 'x'.repeat(65)])('rejects the ID %j and never logs it', async (id) => {
+  const answer = await get({ 'skep-request-id': id });
+  expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining('1 to 64 letters')]);
+  expect(lines.map(({ fields }) => fields['requestId'])).not.toContain(id);
+  expect(await as(`${id}\r\n`, 'ps')).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('SKEP_REQUEST_ID'),
+  });
+});
 
-test('a command names its request when nobody knows whether the change was made, and only then', async () => {
+test('a command prints its request ID only when the outcome of a change is unknown', async () => {
   expect((await as('mine', 'scale nope 2')).err).not.toContain('mine');
   fixture.api.notReady = 'loading the cluster state';
   const [read, change] = [await as('mine', 'task show job'), await as('mine', 'task run job app -d')];
@@ -65,7 +62,7 @@ test('a command names its request when nobody knows whether the change was made,
   expect(change.err).toContain("  request: mine; for details, run 'skep events --request mine");
 });
 
-test('an apply passes its id on to the leader, the brain and the reports of cells', async () => {
+test("a deployment's request ID propagates to the leader, the brain and cell reports", async () => {
   const world = await ApplicationWorld.begin();
   world.requestId = 'up-1';
   await world.up(buildShop([buildService('db')]));
@@ -85,7 +82,7 @@ const asked = (change: Partial<ClusterEvent>): ClusterEvent => ({
   ...change,
 });
 
-test('the trail of a request ends with time, with another change, and with its event', () => {
+test('a request ID stops propagating after a timeout, another change or the deletion of its event', () => {
   const journal = new EventLog(10);
   const { requests } = journal;
   const behind = (now: number, cause?: ClusterEvent['cause']) =>
@@ -102,7 +99,7 @@ test('the trail of a request ends with time, with another change, and with its e
   expect(requests.of('task', 'web', 1)).toBeUndefined();
 });
 
-test('a cell adds the id to its lines about that LRP, until it changes without one', () => {
+test("a cell tags an LRP's log lines with the request ID until a change arrives without one", () => {
   const journal = new EventLog(10);
   journal.put('1', asked({ requestId: 'one' }));
   const told = { lrps: [{ actual: buildActual(), desired: buildDesired() }], tasks: [], gone: [] };

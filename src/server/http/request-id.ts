@@ -10,7 +10,7 @@ const ids = new WeakMap<IncomingMessage, string>();
 
 const newId = (): string => randomBytes(8).toString('hex');
 
-/** Takes the id of the client, or makes one. Throws `InvalidRequest` for one that may not go into a log. */
+/** Uses the client's ID or generates one. Throws `InvalidRequest` if the ID is unsafe to log. */
 export function assignRequestId(request: IncomingMessage): string {
   const given = request.headers[requestIdHeader];
   const id = given === undefined ? newId() : checkedRequestId(String(given), `the header ${requestIdHeader}`);
@@ -18,7 +18,7 @@ export function assignRequestId(request: IncomingMessage): string {
   return id;
 }
 
-/** Returns an id for every refusal. The server refuses a broken path or a wrong id before it assigns one. */
+/** Always returns an ID, even when a malformed path or ID is rejected before one is assigned. */
 export function idForRefusal(request: IncomingMessage): string {
   try {
     return ids.get(request) ?? assignRequestId(request);
@@ -27,15 +27,15 @@ export function idForRefusal(request: IncomingMessage): string {
   }
 }
 
-/** Undefined when it was refused before it had one. */
+/** Returns undefined if the request was rejected before an ID was assigned. */
 export const requestIdOf = (request: IncomingMessage): string | undefined => ids.get(request);
 
-/** The log of refusals has these, and limits their number. */
+/** Statuses already covered by the rate-limited refusal log. */
 const refusals = [400, 401, 403, 413, 429];
 /** Clients repeat these every few seconds. */
 const routine = /^\/v1\/(domains|auth\/challenge|mesh\/sync)/;
 
-/** Changes are logged at level `info`. Reads are many, so they need `debug`. */
+/** Logs changes at `info`, and the far more frequent reads at `debug`. */
 export function logRequests(app: FastifyInstance, { log, identify }: ApiOptions): void {
   app.addHook('onResponse', async ({ raw, method, url, routeOptions }, reply) => {
     const { statusCode: status, elapsedTime } = reply;
@@ -43,7 +43,7 @@ export function logRequests(app: FastifyInstance, { log, identify }: ApiOptions)
     log[isChange && !refusals.includes(status) ? 'info' : 'debug']('api.request', {
       requestId: requestIdOf(raw),
       method,
-      // The query may hold what somebody searches for.
+      // Omit the query string, which may contain search terms.
       path: url.split('?')[0]?.slice(0, 200),
       status,
       durationMs: Math.round(elapsedTime),

@@ -1,4 +1,4 @@
-/** Behaviours that Diego's tests verify of its API, over HTTP on a store in memory: scripts/conformance. */
+/** API behaviours from Diego's test suite, tested over HTTP with an in-memory store. See scripts/conformance. */
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
@@ -39,7 +39,7 @@ const deleteTask = (guid: string) =>
   server.client.call('deleteTask', { params: { guid: guid as TaskGuid } }, limits);
 
 describe('tasks', () => {
-  test('[diego 3] a guid in use is refused in another domain too, and the first task stays as it is', async () => {
+  test('[diego 3] rejects a duplicate guid even in another domain, and keeps the original task', async () => {
     const { task } = await desireTask('job');
     expect(await refusal(desireTask('job', { domain: 'other' }))).toMatchObject({ code: 'ResourceExists' });
     expect(await server.client.call('getTask', { params: { guid: task.guid } }, limits)).toEqual(task);
@@ -71,11 +71,11 @@ describe('tasks', () => {
     expect(await list({ domain: 'a', cell: 'cell-1' })).toEqual([]);
   });
 
-  test('[diego 23] unknown ones cannot be deleted', async () => {
+  test('[diego 23] deleting an unknown task fails', async () => {
     expect(await refusal(deleteTask('nope'))).toMatchObject({ code: 'ResourceNotFound' });
   });
 
-  test('[diego 24] that have ended are deleted in one call, resolved or not', async () => {
+  test('[diego 24] deletes a finished task in one call, whether or not it is resolving', async () => {
     await seedTask(buildTask({ guid: 'ended', state: 'COMPLETED' }));
     await seedTask(buildTask({ guid: 'resolving', state: 'RESOLVING' }));
     await deleteTask('ended');
@@ -83,14 +83,14 @@ describe('tasks', () => {
     expect(server.replica.state.tasks.size).toBe(0);
   });
 
-  test('[diego 27] that have ended keep their guid until they are deleted', async () => {
+  test('[diego 27] a finished task keeps its guid until it is deleted', async () => {
     await seedTask(buildTask({ guid: 'ended', state: 'COMPLETED' }));
     expect(await refusal(desireTask('ended'))).toMatchObject({ code: 'ResourceExists' });
     await deleteTask('ended');
     await desireTask('ended');
   });
 
-  test('that failed some minutes ago give up their name, and stay under another', async () => {
+  test('renames a task that failed a while ago so that its name can be reused', async () => {
     const ended = { state: 'COMPLETED', failed: true, attempt: 'a-1', cellId: 'cell-1' } as const;
     const firstCompletedAt = Date.UTC(2020, 11, 24, 3, 1);
     await seedTask(buildTask({ ...ended, guid: 'backup', firstCompletedAt }));
@@ -105,25 +105,25 @@ describe('tasks', () => {
     ]);
   });
 
-  test('that failed are news until somebody reads their log', async () => {
+  test('a failed task shows in the status until its log is read', async () => {
     const ended = { state: 'COMPLETED', failed: true, firstCompletedAt: Date.now() } as const;
     await seedTask(buildTask({ ...ended, guid: 'backup' }));
     const isNews = async () =>
       (await server.client.call('status', {}, limits)).verdict?.items.some(({ list }) => list === 'tasks');
     expect(await isNews()).toBe(true);
-    // It never ran, so there is no log. But now somebody knows.
+    // The task never ran and has no log, but the attempt still marks it as seen.
     const opening = server.client.openStream({ kind: 'logs', target: 'backup', task: true }, limits);
     expect(await refusal(opening)).toMatchObject({ code: 'NotRunning' });
     await eventually(async () => expect(await isNews()).toBe(false));
   });
 
-  test('[diego 28] are accepted, and told of, with no brain and no cell', async () => {
+  test('[diego 28] accepts a task and writes its event with no brain or cell', async () => {
     expect((await desireTask('job')).task.state).toBe('PENDING');
     const { rows } = await server.client.call('listEvents', { query: { subject: 'job' } }, limits);
     expect(rows.map(({ type }) => type)).toEqual(['task.desired']);
   });
 
-  test('[diego 290] are told of when they come, change and go', async () => {
+  test('[diego 290] a watch reports created, changed and deleted tasks', async () => {
     const feed = server.client.watch({ kind: 'tasks' }, limits)[Symbol.asyncIterator]();
     const rows = async () => {
       for (;;) {
@@ -144,7 +144,7 @@ describe('tasks', () => {
 });
 
 describe('LRPs', () => {
-  test('[diego 94] an update with routes that are none is refused, and changes nothing', async () => {
+  test('[diego 94] rejects an update with invalid routes and changes nothing', async () => {
     const { desired } = await desireLrp('web');
     const params = { guid: desired.guid };
     const body = { routes: 'everywhere' } as object;
@@ -155,7 +155,7 @@ describe('LRPs', () => {
     expect((await server.client.call('getLrp', { params }, limits)).desired).toEqual(desired);
   });
 
-  test('[diego 70] and their instances are in the lists of their domain', async () => {
+  test('[diego 70] lists LRPs and their instances by domain', async () => {
     const { desired } = await desireLrp('web', { domain: 'mine', annotation: 'note' });
     await seedInstance('web', 0, 'mine');
     const query = { domain: 'mine' };
@@ -177,21 +177,21 @@ describe('instances', () => {
       ({ guid, index }) => `${guid}/${index}`,
     );
 
-  test('[diego 100] are listed all, or exactly those of a domain', async () => {
+  test('[diego 100] lists all instances or filters by domain', async () => {
     expect((await list({})).sort()).toEqual(['one/0', 'three/0', 'two/0', 'two/1']);
     expect(await list({ domain: 'a' })).toEqual(['one/0']);
     expect((await list({ domain: 'b' })).sort()).toEqual(['three/0', 'two/0', 'two/1']);
     expect(await list({ domain: 'empty' })).toEqual([]);
   });
 
-  test('[diego 102] are found by guid and index, and what is not there is an empty list', async () => {
+  test('[diego 102] filters by guid and index, returning an empty list if none match', async () => {
     expect(await list({ guid: 'two', index: 1 })).toEqual(['two/1']);
     expect(await list({ guid: 'two', index: 2 })).toEqual([]);
     expect(await list({ guid: 'nope', index: 0 })).toEqual([]);
   });
 });
 
-test('[diego 285] each call begins the time of a domain anew, and may end its limit', async () => {
+test("[diego 285] each upsert resets a domain's TTL and can remove it", async () => {
   const upsert = (ttlSeconds: number) =>
     server.client.call('upsertDomain', { params: { name: 'mine' }, body: { ttlSeconds } }, limits);
   await upsert(1);
@@ -208,7 +208,7 @@ test('[diego 285] each call begins the time of a domain anew, and may end its li
   ]);
 });
 
-test('[diego 301, 363] the list of cells is every presence, in full', async () => {
+test("[diego 301, 363] listCells returns every cell's full presence", async () => {
   const cells = ['a', 'b'].map((id) => buildCell(id, { zone: `zone-${id}` }));
   const puts = cells.map((cell) => ({
     key: presenceKey(cell.cellId as CellId),
@@ -219,7 +219,7 @@ test('[diego 301, 363] the list of cells is every presence, in full', async () =
   expect(rows.map(({ presence }) => presence)).toEqual(cells);
 });
 
-test('[diego 289] a watch of one cell has the instances that are on it, come to it or leave it, and all LRPs', async () => {
+test('[diego 289] a watch filtered by cell reports its current, arriving and departing instances, and all LRPs', async () => {
   const place = (index: number, cellId: string) => {
     const value = encode('actual', buildActual({ index, state: 'RUNNING', cellId }));
     return server.seed({ puts: [{ key: actualKey('web' as ProcessGuid, index), value }] });
@@ -246,7 +246,7 @@ test('[diego 289] a watch of one cell has the instances that are on it, come to 
   expect(await next()).toEqual(['web/0 is gone']);
 });
 
-test('[diego 295] a client tells a message that it cannot read from the end of the stream', async () => {
+test('[diego 295] the client distinguishes a malformed message from the end of the stream', async () => {
   const endOf = async (...messages: string[]) => {
     const { left, right } = socketPair();
     for (const message of messages) await right.send(message);

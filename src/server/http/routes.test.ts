@@ -62,7 +62,7 @@ const presence = {
 };
 
 describe('LRPs', () => {
-  test('[diego 70] what was desired can be read at once, with its annotation', async () => {
+  test('[diego 70] a new LRP is readable immediately, with its annotation', async () => {
     const { desired, revision } = await desire({ annotation: 'mine' });
     expect(desired).toMatchObject({ guid: 'web', instances: 3, annotation: 'mine', memoryMb: 128 });
     expect(revision).toBeGreaterThan(0);
@@ -70,7 +70,7 @@ describe('LRPs', () => {
     expect(view.desired).toEqual(desired);
   });
 
-  test('[diego 288] the journal tells who did it', async () => {
+  test('[diego 288] events record the actor', async () => {
     await desire();
     await server.tcpClient.call('updateLrp', { params: { guid }, body: { instances: 5 } }, limits);
     const { rows } = await server.client.call('listEvents', { query: { subject: 'web' } }, limits);
@@ -93,7 +93,7 @@ describe('LRPs', () => {
     expect(error.message).toContain('still being removed');
   });
 
-  test('[diego 81] [diego 95] [diego 98] an unknown guid is not found, and a near name is suggested', async () => {
+  test('[diego 81] [diego 95] [diego 98] an unknown guid returns not found and suggests a similar name', async () => {
     await desire();
     const params = { guid: 'wbe' as ProcessGuid };
     for (const made of [
@@ -117,27 +117,27 @@ describe('LRPs', () => {
     ]);
   });
 
-  test('[diego 87-90] an update keeps the epoch and raises the index', async () => {
+  test('[diego 87-90] an update keeps the epoch and increments the modification index', async () => {
     const { desired } = await desire();
     const body = { instances: 5, annotation: 'new', routes: { r: [1] } };
     const updated = (await server.client.call('updateLrp', { params: { guid }, body }, limits)).desired;
     expect(updated).toMatchObject({ ...body, epoch: desired.epoch, modificationIndex: 1 });
   });
 
-  test('[diego 91] an empty update only raises the index', async () => {
+  test('[diego 91] an empty update only increments the modification index', async () => {
     const { desired } = await desire();
     const updated = (await server.client.call('updateLrp', { params: { guid }, body: {} }, limits)).desired;
     expect(updated).toEqual({ ...desired, modificationIndex: 1, updatedAt: updated.updatedAt });
   });
 
-  test('an update of what cannot change is refused by name', async () => {
+  test('rejects an update to an immutable field and names the field', async () => {
     await desire();
     const body = { image: 'other' } as object;
     const error = await refusal(server.client.call('updateLrp', { params: { guid }, body }, limits));
     expect(error).toMatchObject({ code: 'InvalidRequest', field: 'image' });
   });
 
-  test('scaling what was removed is not found; removing it again is fine', async () => {
+  test('scaling a removed LRP returns not found, but removing it again succeeds', async () => {
     await desire();
     await server.client.call('removeLrp', { params: { guid } }, limits);
     const error = await refusal(
@@ -147,7 +147,7 @@ describe('LRPs', () => {
     await server.client.call('removeLrp', { params: { guid } }, limits);
   });
 
-  test('whoever decided by another number of instances changes nothing, and is told the new one', async () => {
+  test('rejects a stale ifInstances and reports the current count', async () => {
     await desire();
     const query = { ifInstances: 5 };
     const params = { guid };
@@ -165,7 +165,7 @@ describe('LRPs', () => {
     await server.client.call('updateLrp', { params, query: { ifInstances: 3 }, body }, limits);
   });
 
-  test('two who scale at once both succeed, one after the other', async () => {
+  test('concurrent scale requests all succeed in sequence', async () => {
     await desire();
     const scale = (instances: number) =>
       server.client.call('updateLrp', { params: { guid }, body: { instances } }, limits);
@@ -188,7 +188,7 @@ describe('instances', () => {
     });
   });
 
-  test('[diego 101] [diego 103] filters; what matches nothing is an empty list', async () => {
+  test('[diego 101] [diego 103] applies filters and returns an empty list if none match', async () => {
     const list = async (query: object) =>
       (await server.client.call('listInstances', { query }, limits)).rows.map((row) => row.index);
     expect(await list({ guid: 'web' })).toEqual([0, 1, 2]);
@@ -198,7 +198,7 @@ describe('instances', () => {
     expect(await list({ guid: 'none' })).toEqual([]);
   });
 
-  test('pages in the order of guid and number', async () => {
+  test('paginates in guid and numeric index order', async () => {
     await server.seed({ puts: [10, 9, 11].map((index) => putActual(instance(index))) });
     const seen: number[] = [];
     let after: string | undefined;
@@ -221,12 +221,12 @@ describe('instances', () => {
     expect(error.message).toContain('valid indexes: 0 to 2');
   });
 
-  test('[diego 106] an UNCLAIMED one is deleted at once', async () => {
+  test('[diego 106] retiring an UNCLAIMED instance deletes it immediately', async () => {
     await retire(2);
     expect(server.replica.state.actual.get(guid)?.has(2)).toBe(false);
   });
 
-  test('[diego 106, 124] a CRASHED one is deleted at once', async () => {
+  test('[diego 106, 124] retiring a CRASHED instance deletes it immediately', async () => {
     let lrp = instance(2);
     for (let i = 0; i < 3; i++) lrp = moved(crash(claimed(lrp), key, 'exited with status 1', 5));
     expect(lrp.state).toBe('CRASHED');
@@ -235,7 +235,7 @@ describe('instances', () => {
     expect(server.replica.state.actual.get(guid)?.has(2)).toBe(false);
   });
 
-  test('[diego 107] a RUNNING or CLAIMED one is marked, and its cell stops it', async () => {
+  test('[diego 107] retiring a RUNNING or CLAIMED instance marks it for its cell to stop', async () => {
     for (const index of [0, 1]) {
       await retire(index);
       const lrp = server.replica.state.actual.get(guid)?.get(index)?.ordinary?.value;
@@ -243,18 +243,18 @@ describe('instances', () => {
     }
   });
 
-  test('[diego 107] without its cell the record goes', async () => {
+  test('[diego 107] retiring an instance on a missing cell deletes its record', async () => {
     await server.seed({ deletes: [presence.key] });
     await retire(0);
     expect(server.replica.state.actual.get(guid)?.has(0)).toBe(false);
   });
 
-  test('counts are those that ps shows', async () => {
+  test('getLrp returns instance counts by state', async () => {
     const { counts } = await server.client.call('getLrp', { params: { guid } }, limits);
     expect(counts).toMatchObject({ running: 1, ready: 1, claimed: 1, unclaimed: 1, crashed: 0, suspect: 0 });
   });
 
-  test('[diego 206] a cell shows what is used of it', async () => {
+  test('[diego 206] getCell reports resource usage', async () => {
     const view = await server.client.call('getCell', { params: { id: 'cell-1' } }, limits);
     expect(view).toMatchObject({ used: { memoryMb: 256, diskMb: 1_024, containers: 2 }, instances: 2 });
     const error = await refusal(server.client.call('getCell', { params: { id: 'cell-2' } }, limits));
@@ -273,7 +273,7 @@ describe('tasks', () => {
   };
   const get = () => server.client.call('getTask', { params: { guid: task } }, limits);
 
-  test('[diego 3] [diego 18] desired once, read by guid; unknown is not found', async () => {
+  test('[diego 3] [diego 18] creates and reads a task by guid, rejecting duplicate and unknown guids', async () => {
     await make();
     expect((await get()).state).toBe('PENDING');
     expect(await refusal(make())).toMatchObject({ code: 'ResourceExists' });
@@ -281,7 +281,7 @@ describe('tasks', () => {
     expect(await refusal(unknown)).toMatchObject({ code: 'ResourceNotFound' });
   });
 
-  test('[diego 43] [diego 45] [diego 48] cancelling is seen at once, PENDING or RUNNING', async () => {
+  test('[diego 43] [diego 45] [diego 48] cancelling a PENDING or RUNNING task takes effect immediately', async () => {
     await make();
     await server.client.call('cancelTask', { params: { guid: task } }, limits);
     expect(await get()).toMatchObject({
@@ -299,7 +299,7 @@ describe('tasks', () => {
     });
   });
 
-  test('[diego 44] [diego 46] cancelling the unknown or the ended is refused', async () => {
+  test('[diego 44] [diego 46] rejects cancelling an unknown or finished task', async () => {
     const cancel = () => server.client.call('cancelTask', { params: { guid: task } }, limits);
     expect(await refusal(cancel())).toMatchObject({ code: 'ResourceNotFound' });
     await make();
@@ -307,7 +307,7 @@ describe('tasks', () => {
     expect(await refusal(cancel())).toMatchObject({ code: 'InvalidStateTransition' });
   });
 
-  test('[diego 22] a RUNNING task cannot be deleted; [diego 21] an ended one can, once', async () => {
+  test('[diego 22] a RUNNING task cannot be deleted; [diego 21] a finished task can be deleted once', async () => {
     const remove = () => server.client.call('deleteTask', { params: { guid: task } }, limits);
     await seedRunning();
     const error = await refusal(remove());
@@ -331,7 +331,7 @@ describe('tasks', () => {
 });
 
 describe('domains', () => {
-  test('[diego 282] for ever, and [diego 277, 283, 285] a time to live under a lease', async () => {
+  test('[diego 282] a domain lasts forever without a TTL, and [diego 277, 283, 285] expires with one', async () => {
     const upsert = (name: string, ttlSeconds: number) =>
       server.client.call('upsertDomain', { params: { name }, body: { ttlSeconds } }, limits);
     await upsert('ever', 0);
@@ -348,7 +348,7 @@ describe('domains', () => {
   });
 });
 
-test('why answers for an LRP, an index, a task and a name nobody knows', async () => {
+test('the why endpoint handles an LRP, an index, a task and an unknown name', async () => {
   await desire({ instances: 1 });
   const refused = {
     message: 'insufficient resources: memory',

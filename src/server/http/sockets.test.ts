@@ -59,7 +59,7 @@ const text = async (socket: Socket): Promise<string> =>
   String(await next(socket.messages[Symbol.asyncIterator]()));
 
 describe('watch', () => {
-  test('[diego 287] a snapshot, then changes, then what has gone', async () => {
+  test('[diego 287] sends a snapshot, then changes and deletions', async () => {
     await desire();
     const abort = new AbortController();
     const feed = server.client.watch({ kind: 'instances', guid: 'web' }, abort)[Symbol.asyncIterator]();
@@ -74,7 +74,7 @@ describe('watch', () => {
     expect((await feed.next()).done).toBe(true);
   });
 
-  test('counts of an LRP change with its instances; others are left out', async () => {
+  test("updates an LRP's counts as its instances change, and omits other LRPs", async () => {
     await desire();
     const feed = server.tcpClient.watch({ kind: 'lrps', guid: 'web' }, limits)[Symbol.asyncIterator]();
     expect(await next<WatchMessage>(feed)).toMatchObject({
@@ -88,7 +88,7 @@ describe('watch', () => {
     await feed.return?.();
   });
 
-  test('a lost store is told as stale, and its return too', async () => {
+  test('reports staleness when the store is lost, and clears it on recovery', async () => {
     const feed = server.client.watch({ kind: 'tasks' }, limits)[Symbol.asyncIterator]();
     await next(feed);
     server.bbs.setAvailable(false);
@@ -100,7 +100,7 @@ describe('watch', () => {
     await feed.return?.();
   });
 
-  test('[diego 294] the end of the server ends the watch with an error', async () => {
+  test('[diego 294] fails when the server shuts down', async () => {
     const feed = server.client.watch({ kind: 'cells' }, limits)[Symbol.asyncIterator]();
     await next(feed);
     const ended = refusal(feed.next());
@@ -116,7 +116,7 @@ describe('watch', () => {
 });
 
 describe('events', () => {
-  test('since an id, then live, one subject only', async () => {
+  test('replays from an ID, streams live events and filters by subject', async () => {
     await desire('one');
     const { rows } = await server.client.call('listEvents', { query: {} }, limits);
     await desire('web');
@@ -140,7 +140,7 @@ describe('streams', () => {
 
   beforeEach(() => desire());
 
-  test('[diego 234] exec is opened at the cell that runs the instance, and joined both ways', async () => {
+  test("[diego 234] exec opens on the instance's cell and relays data both ways", async () => {
     await seed(running(0));
     const socket = await open({ arg: ['sh', '-c', 'echo a:b'], tty: true, columns: 80, rows: 24 });
     const opened = server.opened[0]!;
@@ -161,24 +161,24 @@ describe('streams', () => {
     expect(await socket.closed).toEqual({ code: 4000, reason: 'it ended' });
   });
 
-  test('the client going away closes the end of the cell', async () => {
+  test("a client disconnect closes the cell's socket", async () => {
     await seed(running(0));
     const socket = await open({});
     socket.close();
     expect((await server.opened[0]!.cell.closed).code).toBe(1000);
   });
 
-  test('exec into a crashed instance says what happened to it', async () => {
+  test('exec into a crashed instance reports the crash reason', async () => {
     await seed(crashed(0));
     const error = await refusal(open({}));
     expect(error.code).toBe('NotRunning');
     expect(error.message).toContain('web/0 is not running: it crashed');
     expect(error.message).toContain('exited with status 7');
-    // Its cell is away.
+    // Its cell is offline.
     expect(error.hint).toContain('skep logs -f web/0');
   });
 
-  test('exec into one that is still starting is refused, its logs are not', async () => {
+  test('rejects exec into a starting instance but allows its logs', async () => {
     await seed(claimed(0));
     expect(await refusal(open({}))).toMatchObject({ code: 'NotRunning' });
     await open({ kind: 'logs', follow: true, tail: 10 });
@@ -238,7 +238,7 @@ describe('streams', () => {
 describe('cells', () => {
   const url = (path: string) => `ws+unix://${server.socketPath}:${path}`;
 
-  test('a session is handed to the dispatcher, whichever listener it came by', async () => {
+  test('passes sessions from either listener to the dispatcher', async () => {
     const overUnix = await wsDial(url('/v1/cell/session?cell=cell-1&protocol=1'), limits);
     const overTcp = await wsDial(
       `ws://${server.listening.address}/v1/cell/session?cell=cell-2&protocol=1`,
@@ -249,7 +249,7 @@ describe('cells', () => {
     overTcp.close();
   });
 
-  test('another protocol is refused, and so is a cell without a name', async () => {
+  test('rejects a protocol mismatch or a missing cell name', async () => {
     const error = await refusal(wsDial(url('/v1/cell/session?cell=cell-1&protocol=9'), limits));
     expect(error).toMatchObject({ code: 'InvalidRequest', field: 'protocol' });
     expect(error.message).toContain('protocol version 9');
@@ -258,20 +258,20 @@ describe('cells', () => {
     });
   });
 
-  test('a stream is handed on by its id', async () => {
+  test('passes a stream to the dispatcher by ID', async () => {
     const socket = await wsDial(url('/v1/cell/streams/abc123'), limits);
     expect(server.streams.map((stream) => stream.streamId)).toEqual(['abc123']);
     socket.close();
   });
 
-  test('an unknown WebSocket, and a server that is not ready', async () => {
+  test('rejects an unknown WebSocket path, and connections before the server is ready', async () => {
     expect(await refusal(wsDial(url('/v1/nothing'), limits))).toMatchObject({ code: 'ResourceNotFound' });
     server.notReady = 'etcd is starting';
     const error = await refusal(wsDial(url('/v1/cell/session?cell=cell-1&protocol=1'), limits));
     expect(error.code).toBe('Unavailable');
   });
 
-  test('browsers may open no WebSocket', async () => {
+  test('rejects WebSockets from browsers', async () => {
     const headers = {
       connection: 'Upgrade',
       upgrade: 'websocket',

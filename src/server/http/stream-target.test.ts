@@ -18,7 +18,7 @@ function logOf(actual: ActualLrp[], query: { [Name in keyof StreamQuery]?: strin
   return [cellId, 'instanceGuid' in request ? request.instanceGuid : undefined];
 }
 
-test('an old instance and its replacement have one name, and each has its own log', () => {
+test('an old instance and its replacement share a name but have separate logs', () => {
   expect(logOf([old, fresh], { instanceGuid: 'old' })).toEqual(['a', 'old']);
   expect(logOf([old, fresh], { instanceGuid: 'new' })).toEqual(['b', 'new']);
   const starting: ActualLrp = { ...fresh, state: 'CLAIMED' };
@@ -26,7 +26,7 @@ test('an old instance and its replacement have one name, and each has its own lo
   expect(logOf([old, fresh], {})).toEqual(['b', 'new']);
 });
 
-test('the log of one that has gone is never that of its replacement', () => {
+test("does not return the replacement's log for a removed instance", () => {
   expect(() => logOf([fresh], { instanceGuid: 'old' })).toThrow('this instance of web/0 has been replaced');
   expect(logOf([fresh], { instanceGuid: 'old', previous: 'true' })).toEqual(['b', 'new']);
   const crashed = buildActual({

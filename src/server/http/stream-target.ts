@@ -1,7 +1,4 @@
-/**
- * Finds the container that a stream is about. If there is none, the error says what the instance is doing and what the
- * user can do.
- */
+/** Resolves a stream's target container. If there is none, the error explains the instance's state and what to do. */
 
 import { upgradeActionSchema } from '../../api/auth/server-shapes.ts';
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
@@ -28,16 +25,16 @@ export interface StreamTarget {
   readonly request: StreamRequest;
 }
 
-/** Who asks for the stream, for the event log. */
+/** The caller, for the event log. */
 export interface StreamCaller {
   readonly actor: string;
-  /** The server that was asked. */
+  /** The server that received the request. */
   readonly server: string;
   /** Whether the caller may open a shell on a host. */
   readonly mayEnterHost: boolean;
 }
 
-/** Streams that can be about a whole cell. */
+/** Stream kinds that can target a whole cell. */
 const wholeCell: ReadonlySet<StreamQuery['kind']> = new Set([
   'stats',
   'console',
@@ -131,7 +128,7 @@ function checkQuery(query: StreamQuery): void {
   }
 }
 
-/** Throws `Unauthorized` when the caller, or the settings of the cell, do not allow it. */
+/** Throws `Unauthorized` unless both the caller's roles and the cell's settings allow a host shell. */
 function checkHostShell(state: ClusterState, cell: string, { mayEnterHost }: StreamCaller): void {
   const presence = state.cells.get(cell as CellId)?.value;
   if (presence === undefined) return;
@@ -147,7 +144,7 @@ export function requireExecOptions(state: ClusterState, cellId: CellId): void {
   throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade Skep first: skep upgrade' });
 }
 
-/** For a stream about a whole cell. */
+/** Resolves a stream that targets a whole cell. */
 function cellTarget(state: ClusterState, cell: string, call: Call): StreamTarget {
   const presence = state.cells.get(cell as CellId);
   if (presence === undefined) throw noSuchCell(state, cell);
@@ -165,7 +162,7 @@ function instanceTarget(state: ClusterState, call: Call): StreamTarget {
       hint: `skep logs ${query.target}`,
     });
   }
-  // The container before may have had another definition.
+  // The previous container may have had a different definition.
   if (query.sidecar !== undefined && !query.previous)
     requireSidecar(query.target, lrpOf(state, lrp) ?? {}, query.sidecar);
   const { cellId, instanceGuid } = lrp;
@@ -173,7 +170,7 @@ function instanceTarget(state: ClusterState, call: Call): StreamTarget {
   if (query.previous && crashedOn !== undefined && crashedOn !== cellId && state.cells.has(crashedOn))
     return { cellId: crashedOn, request: requestOf(call, '', { guid, index }) };
   const claimed = cellId !== undefined && instanceGuid !== undefined;
-  // A VPN that does not pass its check keeps its instance from running, and somebody must look into it.
+  // Allow access to sidecars before RUNNING, to debug one that blocks startup, such as a VPN that fails its check.
   if (claimed && (lrp.state === 'RUNNING' || query.kind === 'logs' || query.sidecar !== undefined)) {
     return { cellId, request: requestOf(call, instanceGuid, { guid, index }) };
   }
@@ -183,7 +180,7 @@ function instanceTarget(state: ClusterState, call: Call): StreamTarget {
   throw notRunning(state, lrp, now);
 }
 
-/** A forward may name a whole LRP. Returns the query with the instance that gets the connection. */
+/** A port forward may target a whole LRP. Returns the query with a specific instance chosen. */
 export function withChosenInstance(state: ClusterState, query: StreamQuery): StreamQuery {
   const { kind, task, target } = query;
   if (kind !== 'forward' || task || !/^[a-zA-Z0-9_-]+$/.test(target)) return query;
@@ -201,7 +198,7 @@ function parseInstance(target: string): { guid: ProcessGuid; index: number } {
   return { guid: match[1] as ProcessGuid, index: Number(match[2]) };
 }
 
-/** The record of the instance that is meant, while several have its name. */
+/** Finds the record by instance guid, since several instances can share a name. */
 function named(slots: ActualSlots | undefined, { kind, instanceGuid }: StreamQuery): ActualLrp | undefined {
   if (kind !== 'logs' || instanceGuid === undefined) return undefined;
   return [slots?.ordinary, slots?.evacuating, slots?.suspect]
@@ -209,7 +206,10 @@ function named(slots: ActualSlots | undefined, { kind, instanceGuid }: StreamQue
     .find((lrp) => lrp?.instanceGuid === instanceGuid);
 }
 
-/** One that crashed has no guid any more: its last log is still that of the instance that is meant. */
+/**
+ * True if the requested instance was replaced. A crashed record has no guid, and its last log is still the requested
+ * one.
+ */
 const isAnother = (lrp: ActualLrp, { kind, instanceGuid, previous }: StreamQuery): boolean =>
   kind === 'logs' &&
   !previous &&
@@ -217,7 +217,7 @@ const isAnother = (lrp: ActualLrp, { kind, instanceGuid, previous }: StreamQuery
   lrp.instanceGuid !== undefined &&
   lrp.instanceGuid !== instanceGuid;
 
-/** The record that counts. If it has no container, another record of the index that has one. */
+/** Prefers the ordinary record, falling back to another at the same index that has a container. */
 function chosen(slots: ActualSlots | undefined, kind: StreamQuery['kind']): ActualLrp | undefined {
   const ordinary = slots?.ordinary?.value;
   if (ordinary?.state === 'RUNNING') return ordinary;
@@ -227,7 +227,7 @@ function chosen(slots: ActualSlots | undefined, kind: StreamQuery['kind']): Actu
   return running ?? ordinary ?? others.find((lrp) => lrp !== undefined);
 }
 
-/** The cell where the instance ran last, by the event log. It may still have the crashed container. */
+/** Finds the cell where the instance last ran, from the event log. It may still have the crashed container. */
 function lastCell(state: ClusterState, guid: ProcessGuid, index: number): CellId | undefined {
   const subject = instanceName(guid, index);
   let last: CellId | undefined;

@@ -1,4 +1,4 @@
-/** The TLS settings of the API: only version 1.3, a certificate is asked for, and TLS sessions are never resumed. */
+/** TLS settings for the API: TLS 1.3 only, client certificates requested, no session resumption. */
 import { constants, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
 import { caName, type ShownCertificate, type TlsMaterial, type TlsSource } from '../../base/certificates.ts';
@@ -9,12 +9,12 @@ export interface RenewedTls extends TlsSource {
   onChange(listener: () => void): () => void;
 }
 
-/** A client that needs longer for the handshake is disconnected. */
+/** Clients that take longer to complete the handshake are disconnected. */
 export const handshakeDeadlineMs = 10_000;
 
 /**
- * A client without a valid certificate can connect, but has no rights. So it can ask for the version, join, and learn
- * why it is refused. A failed handshake could not tell it that.
+ * Clients without a valid certificate can connect but have no permissions. This lets them get the version, join, or see
+ * why they are rejected, which a failed handshake could not explain.
  */
 export function tlsServerOptions(material: TlsMaterial): TlsOptions {
   return {
@@ -25,7 +25,7 @@ export function tlsServerOptions(material: TlsMaterial): TlsOptions {
   };
 }
 
-/** Chooses the certificate. A client can name a CA that it trusts; all others get the usual certificate. */
+/** Selects the certificate by SNI. A client can name a CA it trusts; otherwise it gets the default certificate. */
 export function answerServerName(source: TlsSource): NonNullable<TlsOptions['SNICallback']> {
   return (serverName, answer) => {
     const material = source.current();
@@ -43,7 +43,7 @@ const isNamed = (authority: string, serverName: string): boolean =>
     (one) => caName(Buffer.from(one.fingerprint256.replaceAll(':', ''), 'hex')) === serverName,
   );
 
-/** All certificates in a text with CAs. */
+/** Parses all certificates in a PEM bundle. */
 export function caSetIn(pem: string): X509Certificate[] {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
   return blocks.map((block) => new X509Certificate(block));

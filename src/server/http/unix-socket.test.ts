@@ -14,12 +14,12 @@ test.skipIf(because(noRoot)).each([
     { uid: nobody, gid: nobody },
     0o700,
   ],
-])('an agent of %s', (_, user, owner, proofMode) => {
-  // TMPDIR may be closed to other users.
+])('an agent running as %s', (_, user, owner, proofMode) => {
+  // TMPDIR may be inaccessible to other users.
   const folder = mkdtempSync('/tmp/skep-socket-');
   onTestFinished(() => rmSync(folder, { recursive: true }));
   chmodSync(folder, 0o777);
-  // Every Linux has the group `daemon` or `bin` with the number 1.
+  // GID 1 exists on every Linux distribution, as `daemon` or `bin`.
   const socketGroup = spawnSync('getent', ['group', '1'], { encoding: 'utf8' }).stdout.split(':')[0];
   const script = `
     import { createServer } from 'node:http';

@@ -33,7 +33,7 @@ export interface UnixListening {
 export async function listenUnix(server: Server, path: string, options: UnixListening): Promise<void> {
   await removeStaleSocket(path, options.log);
   try {
-    // The socket is created during this call, so nobody can open it before its rights are set.
+    // `listen` creates the socket synchronously, so the umask keeps it private until its permissions are set.
     await listening(server, () => {
       const before = process.umask(0o177);
       server.listen(path);
@@ -83,8 +83,8 @@ function answers(path: string): Promise<boolean> {
 }
 
 /**
- * The number of the group that shares the socket. Undefined: there is no such group, or the agent is not root. The
- * socket of such an agent is only for its own user.
+ * Returns the group's GID, or undefined if it does not exist or the agent is not root. A non-root agent's socket is
+ * private to its user.
  */
 export function groupIdOf(name: string): number | undefined {
   if (process.getuid?.() !== 0) return undefined;

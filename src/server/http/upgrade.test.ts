@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { clientSockets } from './upgrade.ts';
 
-test('one caller takes only its share, and gives it back once', () => {
+test('enforces the per-caller limit and releases a slot only once', () => {
   const clients = clientSockets({ all: 5, one: 2 });
   const leave = clients.enter('mallory');
   clients.enter('mallory');
@@ -13,7 +13,7 @@ test('one caller takes only its share, and gives it back once', () => {
   expect(() => clients.enter('mallory')).toThrow(/mallory has 2/);
 });
 
-test('all together take no more than there is', () => {
+test('enforces the total limit', () => {
   const clients = clientSockets({ all: 3, one: 2 });
   for (const name of ['a', 'b', 'c']) clients.enter(name);
   expect(() => clients.enter('d')).toThrow(expect.objectContaining({ code: 'Busy' }));

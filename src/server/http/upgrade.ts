@@ -1,4 +1,4 @@
-/** Opens WebSockets. Each one is prepared first, so that a refusal is a normal HTTP answer. */
+/** Handles WebSocket upgrades. Each is prepared first, so that a rejection is a normal HTTP response. */
 
 import { type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -13,11 +13,11 @@ import { requestIdOf } from './request-id.ts';
 
 // Each open WebSocket uses memory, so their number is limited.
 
-/** For all callers together, and for one caller. */
+/** Total and per-caller limits. */
 const limits = { all: 4_096, one: 1_024 };
 
 interface ClientSockets {
-  /** Reserves a place. Returns a function that frees it. Throws `Busy` when there is none. */
+  /** Reserves a slot and returns a function that releases it. Throws `Busy` if none is free. */
   enter(name: string): () => void;
 }
 
@@ -50,17 +50,17 @@ const full = (what: string): SkepError =>
   });
 
 const goingAwayCode = 1001;
-/** The code when a WebSocket ended without saying goodbye. */
+/** Close code for a WebSocket that ended without a close frame. */
 const brokenCode = 1006;
 
 interface Upgrades {
   /** Takes over the connection of the request. Never throws. */
   handle(request: IncomingMessage, connection: Duplex, head: Buffer): void;
-  /** Ends all WebSockets and refuses new ones. Resolves when they have ended, or after one second. */
+  /** Closes all WebSockets and rejects new ones. Resolves once they have closed, or after one second. */
   close(): Promise<void>;
 }
 
-/** How long clients have to confirm the end. */
+/** How long clients have to acknowledge the close. */
 const closeDeadlineMs = 1_000;
 
 /** @param views the open views. The caller closes them after this */
@@ -111,7 +111,7 @@ export function serveUpgrades(options: ApiOptions, views: ViewHub, refusals: Ref
 
   return {
     handle(request, connection, head) {
-      // Without a listener, the error of a client that resets the connection would end the process.
+      // Without an error listener, a connection reset would crash the process.
       connection.on('error', (error) =>
         options.log.debug('api.connection_failed', { reason: error.message }),
       );
@@ -145,7 +145,7 @@ async function accept(
 
 const pathOf = (request: IncomingMessage): string => (request.url ?? '').split('?')[0] ?? '';
 
-/** Answers with a normal HTTP response, because the WebSocket is not open yet. */
+/** Rejects with a plain HTTP response, because the WebSocket is not open yet. */
 function refuse(
   { log, identify }: ApiOptions,
   refusals: RefusalLog,

@@ -41,14 +41,14 @@ test.each<[string, (client: Client) => Promise<unknown>]>([
   ['a task', (client) => client.call('getTask', { params: { guid: 'job' } }, limits)],
   ['the debug state', (client) => client.call('debugState', {}, limits)],
   ['the plan of a rollback', (client) => client.call('plan', { body: { ...update, to: 1 } }, limits)],
-])('%s has values only for operators', async (_, ask) => {
+])('%s shows values only to operators', async (_, ask) => {
   const seen = JSON.stringify(await ask(viewer));
   expect(seen).toContain('PASSWORD');
   expect(seen).not.toContain('hunter');
   expect(JSON.stringify(await ask(operator))).toContain('hunter');
 });
 
-test('the field `value` stays, and what only looks like variables is left alone', async () => {
+test('keeps an empty `value` field, and leaves data that only resembles variables alone', async () => {
   const { desired } = await viewer.call('getLrp', { params }, limits);
   expect(desired.env[0]).toEqual({ name: 'PASSWORD', value: '' });
   expect(desired).toMatchObject({ envHidden: true, routes });
@@ -57,7 +57,7 @@ test('the field `value` stays, and what only looks like variables is left alone'
 test.each([
   ['lrps', 'desireLrp'],
   ['tasks', 'desireTask'],
-] as const)('a watch of %s hides values at first and in changes', async (kind, route) => {
+] as const)('a watch of %s hides values in both the snapshot and changes', async (kind, route) => {
   for await (const message of viewer.watch({ kind }, limits)) {
     expect(JSON.stringify(message)).toContain('{"name":"PASSWORD","value":""}');
     expect(JSON.stringify(message)).not.toContain('hunter');
@@ -66,7 +66,7 @@ test.each([
   }
 });
 
-test('events, explanations and views hold no value', async () => {
+test('events, explanations and views contain no values', async () => {
   const asked = Promise.all([
     viewer.call('listEvents', {}, limits),
     viewer.call('why', { params }, limits),
@@ -96,7 +96,7 @@ test.each(['hunter2', 'wrong'])('a plan does not tell a viewer whether the value
 
 const logging = (url: string) => ({ driver: 'loki', options: { 'loki-url': url } });
 
-test('a viewer gets the names of log options, also in a plan, and cannot guess their values', async () => {
+test('a viewer sees log option names, including in plans, but cannot probe their values', async () => {
   const params = { guid: 'logged' };
   await operator.call('desireLrp', { body: { ...params, image, logging: logging('hunter5') } }, limits);
   expect((await viewer.call('getLrp', { params }, limits)).desired.logging).toEqual(logging('(hidden)'));
@@ -109,7 +109,7 @@ test('a viewer gets the names of log options, also in a plan, and cannot guess t
   expect(await refusal(plan(logging('hunter5')))).toMatchObject({ code: 'Unauthorized' });
 });
 
-test('what an older release has stored of a failed mount has no options, even without the volume', async () => {
+test('redacts options from mount errors stored by an older release, even without the volume', async () => {
   const said =
     'failed to mount local volume: mount //nas/x:/v, data: user=ann,password=hunter6: no such device';
   const crashReason = `failed to run container: ${said}`;
@@ -143,7 +143,7 @@ test('what an older release has stored of a failed mount has no options, even wi
   }
 });
 
-test('a viewer sees the program, its flags and which word an update changed, and cannot guess a word', async () => {
+test('a viewer sees the program, its flags and which argument changed, but cannot probe argument values', async () => {
   const params = { guid: 'cache' };
   const action = (password: string) => ({
     kind: 'run' as const,

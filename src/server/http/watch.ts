@@ -1,6 +1,6 @@
 /**
- * The WebSockets that only report. `/v1/watch` sends all rows of one kind, then every change with complete rows.
- * `/v1/events/stream` sends the event log as it grows.
+ * Read-only WebSockets. `/v1/watch` sends a snapshot of one kind of row, then each changed row in full.
+ * `/v1/events/stream` tails the event log.
  */
 import { z } from 'zod';
 import { type Caller, seesValues } from '../../api/access.ts';
@@ -34,7 +34,7 @@ export async function serveWatch(
   const { replica, clock, log } = context;
   const outbox = createOutbox(socket, defaults.slowConsumerMaxPending, log);
   const view = views[query.kind];
-  // Instances have no variables, and there are too many of them to search.
+  // Skip redaction for instances: they have no variables and are too numerous to scan.
   const isShown = seesValues(caller) || query.kind === 'instances';
   const send = (message: WatchMessage): void => outbox.push(isShown ? message : withoutValues(message));
   const onCell = cellFilter(query);
@@ -69,7 +69,7 @@ export async function serveWatch(
   await telling;
 }
 
-/** It remembers what the client has, because a row that has left the cell no longer names it. */
+/** Tracks the rows sent to the client, because a row that has left the cell no longer refers to it. */
 function cellFilter({ kind, cell }: WatchQuery): (rows: Iterable<Row>, isAll: boolean) => Iterable<Row> {
   if (cell === undefined || (kind !== 'instances' && kind !== 'tasks')) return (rows) => rows;
   const sent = new Set<string>();
@@ -84,7 +84,7 @@ function cellFilter({ kind, cell }: WatchQuery): (rows: Iterable<Row>, isAll: bo
   };
 }
 
-/** The client need not say anything. Its messages are read, so that pings work, and dropped. */
+/** Reads and discards client messages, so that pings keep working. */
 async function drainUntilClosed(socket: Socket): Promise<void> {
   for await (const _message of socket.messages);
   await socket.closed;
@@ -131,7 +131,7 @@ const instancesView: View = {
   },
 };
 
-/** A slot without a record stands for a row that is gone. */
+/** An empty slot produces a deleted row. */
 function instanceRows(state: ClusterState, guid: ProcessGuid, index: number): Row[] {
   const slots = state.actual.get(guid)?.get(index);
   return [
@@ -185,7 +185,7 @@ const views: Readonly<Record<WatchQuery['kind'], View>> = {
   ),
 };
 
-/** `since`: the id of the last event that the client has. '': begin with the oldest. Absent: only new events. */
+/** `since` is the ID of the client's last event. Use '' to start from the oldest, or omit it for new events only. */
 export const eventStreamQuerySchema = z.object({
   since: z.string().optional(),
   subject: z.string().optional(),
@@ -200,7 +200,7 @@ export async function serveEvents(
   caller: Caller,
 ): Promise<void> {
   const { replica, log } = context;
-  // The first answer can be the whole event log, and new events come on top.
+  // Leave capacity for replaying the whole event log plus new events.
   const outbox = createOutbox(socket, defaults.eventsMax + defaults.slowConsumerMaxPending, log);
   let newest = [...replica.state.events.keys()].at(-1) ?? '';
   const send = (id: string): void => {

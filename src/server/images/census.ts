@@ -1,6 +1,6 @@
 /**
- * Compares the records of pushed images with what the cells have. Nothing keeps `docker system prune` from the last copy,
- * so its loss must be known before the image is needed.
+ * Compares pushed image records with the images on the cells. `docker system prune` can delete the last copy, and the
+ * loss should be reported before the image is needed.
  */
 import { askedCopiesMax } from '../../api/images/image-copies.ts';
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
@@ -45,7 +45,7 @@ export class ImageCensus {
     return [...this.#lost.values()];
   }
 
-  /** Runs until the signal aborts. Without a majority the last findings stay. */
+  /** Runs until the signal aborts. Without quorum, the previous findings are kept. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#context;
     for (let looks = 1; await pause(clock, lookEveryMs, signal); looks++) {
@@ -72,7 +72,7 @@ export class ImageCensus {
     this.#lost = new Map(lost.map((push) => [push.exact, lossOf(push, needs.get(push.exact) ?? [])]));
   }
 
-  /** The last push of a repository stays. So its tag does not come to mean a stranger's image in a registry. */
+  /** Keeps each repository's latest push, so that its tag never resolves to an unrelated image in a registry. */
   async forgetGone(signal: AbortSignal): Promise<void> {
     const { replica, bbs, server } = this.#context;
     const { leader } = replica.state;
@@ -85,7 +85,7 @@ export class ImageCensus {
   }
 }
 
-/** Those that nothing names, and that surely no cell has. */
+/** Returns pushes that are unreferenced and confirmed missing from every cell. */
 export async function gonePushes(
   context: CensusContext,
   pushes: readonly PushRecord[],
@@ -101,7 +101,7 @@ export async function gonePushes(
   return isSure ? unseen : [];
 }
 
-/** Asks one cell after the other, the likely ones first. `isSure`: none of them was away or silent. */
+/** Queries cells in sequence, likely holders first. `isSure` is true if they all responded. */
 async function lookFor(context: CensusContext, pushes: readonly PushRecord[], signal: AbortSignal) {
   const { cells, roster } = context.replica.state;
   const known = new Set([...cells.keys(), ...(Object.keys(roster?.value.cells ?? {}) as CellId[])]);
@@ -136,7 +136,7 @@ async function needsOf(context: CensusContext, signal: AbortSignal): Promise<Nee
   ];
 }
 
-/** A definition pins a pushed image by its id. An engine keeps the image of a container that runs. */
+/** Definitions pin pushed images by ID. Running images are skipped, because the engine keeps them. */
 function* needsOfLrps(state: ClusterState): Generator<void, Need[]> {
   const needs: Need[] = [];
   for (const { value: lrp } of state.desired.values()) {

@@ -1,4 +1,4 @@
-/** Gives a cell an image from another cell. It passes through this server. */
+/** Copies an image from one cell to another through this server. */
 
 import {
   type CopyQuery,
@@ -20,7 +20,7 @@ import { askForCopies, batchesOf, cellsRunning, silentAmong } from './holders.ts
 import { type PushedImage, readPushed } from './pushed.ts';
 import { relay } from './relay.ts';
 
-/** Never throws: the cell gets the reason. */
+/** Never throws. Errors are sent to the cell. */
 export async function serveCopy(context: ApiContext, query: CopyQuery, socket: Socket): Promise<void> {
   const { cell, image } = query;
   const wire = new ImageWire(socket, `host ${cell}`, context.clock);
@@ -61,7 +61,7 @@ async function admit(
 ): Promise<string> {
   await replica.untilCurrent();
   const presence = replica.state.cells.get(cell)?.value;
-  // The cell may have its work from a server that is ahead of this one, so it may try again.
+  // Retryable, because the cell may have its assignment from a more up-to-date server.
   if (presence === undefined || !imagesOfCell(replica.state, cell).includes(image)) {
     throw new SkepError('ResourceConflict', `no workload on host ${cell} uses this image`);
   }
@@ -73,7 +73,7 @@ async function admit(
   );
 }
 
-/** A few at a time, the likely ones first. */
+/** Queries cells in batches, likely holders first. */
 async function* holdersOf(
   context: ApiContext,
   image: string,
@@ -94,7 +94,7 @@ async function* holdersOf(
       copy === undefined ? [] : [{ ...copy, cellId, runsIt: running.has(cellId) }],
     );
     yield { holders, silent: silentAmong(batch, answers) };
-    // Others must not overrule the cells that have disagreed.
+    // A later batch must not overrule holders that disagreed about the image.
     if (pushed === undefined && holders.length > 0) return;
   }
 }
@@ -104,7 +104,10 @@ interface Source extends Pick<Holder, 'cellId' | 'image'> {
   readonly holders: readonly Holder[];
 }
 
-/** Returns why this cell makes no offer that counts. Throws when it fails later: the receiver then asks again. */
+/**
+ * Returns the reason if this cell has no usable copy. Throws if the transfer fails midway, and the receiver then
+ * retries.
+ */
 async function copyFrom(
   { dispatcher, clock }: ApiContext,
   { cellId, image, pushed, holders }: Source,

@@ -1,4 +1,4 @@
-/** Lists the images of the cells, and removes one that nothing needs. */
+/** Lists the images on the cells and removes unused ones. */
 
 import type { ImageList, ImageRow } from '../../api/images/image-list-routes.ts';
 import { imageTitle, isImageMeant } from '../../api/images/image-rows.ts';
@@ -20,7 +20,10 @@ import { locatePushed } from './holders.ts';
 import { namedImages } from './named.ts';
 import { forgetPushes, listPushes, readPushed } from './pushed.ts';
 
-/** For all hosts together. The containerd store measures every image to list them, which can take many seconds. */
+/**
+ * Overall deadline for all hosts. The containerd store computes each image's size when listing, which can take many
+ * seconds.
+ */
 const listDeadlineMs = 30_000;
 const locateDeadlineMs = 8_000;
 const removeDeadlineMs = 40_000;
@@ -94,7 +97,7 @@ function workOn(state: ClusterState, cellId: CellId) {
   return [...lrps, ...tasks].filter((work) => work !== undefined);
 }
 
-/** Some of the LRPs and tasks that name each image. There may be many, so this pauses after each. */
+/** Maps each image to a few of the LRPs and tasks that reference it. Yields after each, since there may be many. */
 function* namersOf(state: ClusterState): Generator<void, ReadonlyMap<string, ReadonlySet<string>>> {
   const namers = new Map<string, Set<string>>();
   const add = (image: string, guid: string): void => {
@@ -121,7 +124,7 @@ const removeImage: Handler<'removeImage'> = async (context, { body: { image, cel
   const names = [...new Set(rows.flatMap((row) => [row.id, ...row.names]))];
   if (rows.length === 0) throw notFound(image, cell, silent);
   await refuseNeeded(context, image, rows, names, signal);
-  // This write also proves that the server is in touch with the others.
+  // This write also confirms that the server has quorum.
   const message = `requested removal from ${cell ?? 'all hosts'}`;
   const line = putEvent(context, call, { type: 'image.removed', subject: image, message });
   await write(context, call, [], () => ({ puts: [line], result: undefined }));
@@ -196,7 +199,7 @@ async function refuseNeeded(
       "the container may be stopped; to find it, run 'docker ps -a' on that host",
     );
   if (older.length === 0) return;
-  // A definition has a digest only from a registry or from a push.
+  // A pinned digest comes from either a registry or a push.
   const isPinned = older.every((name) => name.includes('@'));
   if (!isPinned || (await readPushed(bbs, older, signal)).some(Boolean))
     throw refusal(
@@ -205,7 +208,7 @@ async function refuseNeeded(
     );
 }
 
-/** Only a cell knows which images Skep has brought to it. Without `ids` it removes none. */
+/** Only a cell knows which of its images Skep added. Without `ids`, it lists them and removes nothing. */
 async function askToPrune(
   context: ApiContext,
   only: CellId | undefined,

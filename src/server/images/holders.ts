@@ -14,14 +14,14 @@ import { type PushedImage, readPushed } from './pushed.ts';
 type Looking = Asking & Pick<ApiContext, 'replica' | 'bbs'>;
 
 const cellsAtOnce = 32;
-/** The cell with the full disk waits for 5 s. */
+/** Must be shorter than the 5 s that a cell with a full disk waits. */
 const lastCopyDeadlineMs = 3_000;
 
 export function* batchesOf(cells: readonly CellId[]): Generator<CellId[]> {
   for (let at = 0; at < cells.length; at += cellsAtOnce) yield cells.slice(at, at + cellsAtOnce);
 }
 
-/** The cells whose work names an image that matches. */
+/** Returns the cells whose workloads reference a matching image. */
 export function cellsRunning(
   { replica: { state }, clock }: Looking,
   matches: (image: string) => boolean,
@@ -38,7 +38,7 @@ export function cellsRunning(
   return inSlices(look(), clock, signal);
 }
 
-/** In the order of the cells. One that does not answer in time has no copy that anybody could count on. */
+/** Returns responses in cell order. Cells that time out are omitted, since their copies cannot be relied on. */
 export async function askForCopies(
   asking: Asking,
   cells: readonly CellId[],
@@ -79,8 +79,8 @@ export async function locatePushed(
 }
 
 /**
- * The pushed images among these that no other engine is known to have. A cell does not count what it is about to delete,
- * from before it asks. So of two cells that ask at once, at least one keeps its copy.
+ * Returns the pushed images that no other engine is known to have. A cell stops reporting an image before it asks to
+ * delete it, so if two cells ask concurrently, at least one keeps its copy.
  */
 export async function lastCopies(
   context: Looking,

@@ -1,4 +1,4 @@
-/** Naming an image: which cells are asked, for how long somebody waits, and what is made of the answers. */
+/** Tests image pinning: which cells are queried, how long it takes and how responses are interpreted. */
 import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildState } from '../../../test/kit/builders.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
@@ -21,9 +21,9 @@ const loaded: HeldImage = { ...pulled, isFromRegistry: false };
 const found = (letter: string): RegistryImage => ({ digest: digest(letter), platforms: [x64] });
 
 interface FakeCell {
-  /** What the host has, under any name. */
+  /** The image that the host returns for any name. */
   readonly held?: HeldImage | 'silence';
-  /** 'silence', or the reason for which there is none. */
+  /** The registry's image, an error message, or 'silence' for no response. */
   readonly registry?: RegistryImage | string;
   readonly registryMs?: number;
   readonly heldMs?: number;
@@ -87,7 +87,7 @@ function desk(cells: Record<string, FakeCell>, { isOld = false } = {}) {
   return { clock, asked, pin, state, context: context as unknown as ApiContext };
 }
 
-test('the registry is asked each time, also for a name that is known', async () => {
+test('queries the registry every time, even for a known name', async () => {
   const cells = { a: { held: pulled, registry: found('a') }, b: { registry: found('a') } };
   const { asked, pin } = desk(cells);
   expect(await pin()).toEqual({ pinned: digest('a'), ms: 10 });
@@ -101,19 +101,19 @@ test.each([
   ['a name with a digest', { a: {} }, `web@${digest('a')}`],
   ['an id', { a: {} }, 'f'.repeat(64)],
   ['a cluster without cells', {}, image],
-])('no registry hears of %s', async (_, cells, name) => {
+])('does not query a registry for %s', async (_, cells, name) => {
   const { asked, pin } = desk(cells);
   expect(await pin(undefined, name)).toEqual({ pinned: undefined, ms: 0 });
   expect(asked.filter((one) => one.endsWith('registry'))).toEqual([]);
 });
 
-test('while a cell of an older release is there, nothing is pinned', async () => {
+test('pins nothing while a cell runs an older release', async () => {
   const { asked, pin } = desk({ a: { registry: found('a') } }, { isOld: true });
   expect(await pin()).toEqual({ pinned: undefined, ms: 0 });
   expect(asked).toEqual([]);
 });
 
-test('when one cell cannot ask the registry, others do', async () => {
+test('falls back to other cells when one cannot query the registry', async () => {
   const refused = 'no basic auth credentials';
   const cells = { a: { registry: refused }, b: { registry: refused }, c: { registry: found('a') }, d: {} };
   expect(await desk(cells).pin()).toEqual({ pinned: digest('a'), ms: 20 });
@@ -121,22 +121,22 @@ test('when one cell cannot ask the registry, others do', async () => {
   expect(await desk(slow).pin()).toEqual({ pinned: digest('a'), ms: 1_010 });
 });
 
-test('a registry that knows no such image answers at once, and the name is kept', async () => {
+test('leaves the name unpinned without delay when the registry has no such image', async () => {
   expect(await desk({ a: {}, b: {} }).pin()).toEqual({ pinned: undefined, ms: 20 });
 });
 
-test('a silent registry costs 3 s once, then little, until it answers again', async () => {
+test('waits 3 s for an unresponsive registry once, then only briefly until it recovers', async () => {
   const cells: Record<string, FakeCell> = { a: { registry: 'silence' } };
   const { clock, pin } = desk(cells);
   expect(await pin()).toEqual({ pinned: undefined, ms: 3_000 });
   expect(await pin()).toEqual({ pinned: undefined, ms: 300 });
   cells['a'] = { registry: found('a'), registryMs: 500 };
-  // The last question is still on its way, and finds out.
+  // The last query is still in flight and detects the recovery.
   await clock.advance(10_000);
   expect(await pin()).toEqual({ pinned: digest('a'), ms: 500 });
 });
 
-test('a cell that does not say what it has delays by 1 s, and with the registry by 3 s in all', async () => {
+test('an unresponsive cell adds 1 s, or 3 s in total if the registry is also unresponsive', async () => {
   expect(await desk({ a: { held: 'silence' }, b: { registry: found('a') } }).pin()).toEqual({
     pinned: digest('a'),
     ms: 1_010,
@@ -146,7 +146,7 @@ test('a cell that does not say what it has delays by 1 s, and with the registry 
   });
 });
 
-test('when all cells are busy, the first answer is waited for, and the registry still gets its time', async () => {
+test('waits for the first response when all cells are busy, and still gives the registry time', async () => {
   const cells = {
     a: { held: 'silence' },
     b: { heldMs: 3_500, registry: found('a'), registryMs: 900 },
@@ -154,7 +154,7 @@ test('when all cells are busy, the first answer is waited for, and the registry 
   expect(await desk(cells).pin()).toEqual({ pinned: digest('a'), ms: 4_400 });
 });
 
-test('when no cell answers, the user hears that the tag is not pinned', async () => {
+test('warns that the tag is not pinned when no cell responds', async () => {
   const cells: Record<string, FakeCell> = { a: { held: 'silence' } };
   const { pin, context, clock, state } = desk(cells);
   expect(await pin()).toEqual({ pinned: undefined, ms: 4_000 });
@@ -169,7 +169,7 @@ test('when no cell answers, the user hears that the tag is not pinned', async ()
   expect(pinNotes(context, image, undefined)).toEqual([]);
 });
 
-test('an LRP keeps its digest when the same name is given and the registry is away', async () => {
+test('an LRP keeps its digest when the name is unchanged and the registry lookup fails', async () => {
   const { pin } = desk({ a: {} });
   expect(await pin({ image, imageDigest: digest('a') })).toMatchObject({ pinned: digest('a') });
   expect(await pin({ image: 'other', imageDigest: digest('a') })).toMatchObject({ pinned: undefined });
@@ -189,7 +189,7 @@ test.each([
   expect((await look).warnings).toEqual(warnings);
 });
 
-test('the outlook names the folders whose data goes, and cells with different images', async () => {
+test('the outlook lists directories that will lose data, and cells with different images', async () => {
   const database = { ...pulled, volumes: ['/var/lib/db'] };
   const { state, context } = desk({ a: { held: database }, b: { held: { ...database, id: 'i2' } } });
   const before = buildDesired({ image });

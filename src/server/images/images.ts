@@ -1,6 +1,6 @@
 /**
- * Finds out what an image's name means now. Servers may have no container engine, so they ask cells, which ask their
- * engines and registries. A definition then pins the digest, and all cells run the same image.
+ * Resolves an image name to its current digest. Servers may have no container engine, so cells query their engines and
+ * registries for them. The definition pins the digest so that all cells run the same image.
  */
 
 import { uncheckedImageText } from '../../api/images/image-copies.ts';
@@ -41,27 +41,27 @@ import type { ImageLookup } from './lookup.ts';
 import { pushedId, readPushed } from './pushed.ts';
 import { sourcesOf } from './registry-sources.ts';
 
-/** For everything that happens while somebody waits for `skep run`. */
+/** Total time budget while a user waits for `skep run`. */
 export const patienceMs = 3_000;
-/** For a registry that did not answer in time when it was last asked. */
+/** Time budget for a registry whose last query timed out. */
 const shortPatienceMs = 300;
-/** A host whose engine is busier than this is left out. */
+/** Hosts whose engines take longer than this are skipped. */
 const heldDeadlineMs = 1_000;
-/** If all are so busy, a tag is pinned when one of them answers within this time. */
+/** If every host is that slow, how long to wait for the first response. */
 export const firstAnswerMs = 4_000;
-/** A question continues when nobody waits any more. So the next user hears whether the registry answers again. */
+/** A query outlives its caller, so the next request knows whether the registry has recovered. */
 const registryDeadlineMs = 6_000;
-/** Then other cells ask too. One of them may reach the registry, or have a login. */
+/** Delay before also trying other cells, which may have access to the registry or credentials for it. */
 const nextCellMs = 1_000;
 const registryCells = 3;
-/** In a larger cluster, only some cells are asked what they have. */
+/** Maximum number of cells to query for local images. */
 const heldCells = 32;
 const rememberedMax = 1_000;
 const noCell = 'no host is available to query the registry';
-/** Others may wait for the same answer, so a question ends only by its deadline. */
+/** Never aborts. Queries are shared between callers, so only their deadline ends them. */
 const forAll = new AbortController().signal;
 
-/** The names that its users have pushed count first. */
+/** Images pushed by this application's users take precedence. */
 export interface OfApplication {
   readonly domain?: string | undefined;
 }
@@ -69,8 +69,8 @@ export interface OfApplication {
 type Asking = Pick<ApiContext, 'clock' | 'dispatcher' | 'bbs' | 'vault'>;
 
 /**
- * The digest to pin when somebody names an image. Undefined: the name is kept.
- * @param before what should run so far
+ * Returns the digest to pin for an image name, or undefined to leave it unpinned.
+ * @param before the current image
  */
 export async function pinImage(
   context: ApiContext,
@@ -85,24 +85,25 @@ export async function pinImage(
   const since = clock.monotonic();
   const mayAsk = pull !== 'always' && pull !== 'never' && !hasOlderHost(state, capabilities.definitions);
   const cells = askable(context, state);
-  // Ask the cells while the store answers. An election delays the store, and a dead host delays the cells.
+  // Query the cells and the store in parallel, since either can be slow: the store during an election, the cells when a
+  // host is down.
   const asked = mayAsk ? images.held(cells, image, signal, firstAnswerMs) : undefined;
-  // It fails only when the signal aborts, and a pushed image never waits for it.
+  // Rejects only on abort, and is never awaited for a pushed image.
   asked?.catch(() => undefined);
   const pushed = await pushedId(context, image, signal, domain);
   if (pushed !== undefined) return pushed;
   if (pull === 'always' || isBuiltName(image)) return undefined;
   if (asked === undefined) return digestToPin(image, before, { reason: 'not checked' });
   const held = await asked;
-  // The name of an image that is only on hosts is nobody else's business.
+  // Do not leak a host-local image's name to a registry.
   if (isOnlyOnHosts(held)) return undefined;
-  // Nobody knows then whether the image is only on hosts.
+  // With no responses, the image might be host-local, so skip the registry.
   if (held.size === 0) return digestToPin(image, before, images.unanswered(image, cells.length));
   const withinMs = patienceMs - Math.min(clock.monotonic() - since, heldDeadlineMs);
   return digestToPin(image, before, await images.inRegistry([...held.keys()], image, { withinMs, signal }));
 }
 
-/** What to tell a user whose tag `pinImage` has just left as it is, because no cell answered. */
+/** Returns a note for the user if `pinImage` just left the tag unpinned because no cell responded. */
 export function pinNotes(
   { images }: ApiContext,
   image: string | undefined,
@@ -112,7 +113,7 @@ export function pinNotes(
   return image !== undefined && said !== undefined && 'isUnanswered' in said ? [notPinned(image)] : [];
 }
 
-/** The same for an update. Undefined when it names neither an image nor a pull policy. */
+/** Like `pinImage`, for an update. Returns undefined if it sets neither an image nor a pull policy. */
 export async function pinRequested(
   context: ApiContext,
   state: ClusterState,
@@ -133,9 +134,9 @@ export async function pinRequested(
 }
 
 /**
- * The cells that do not have the image of an update, when no registry gave it. Another cell may have it.
+ * Returns the cells that lack an update's image, if it was not found in a registry. Other cells may have it.
  *
- * @param imageDigest what `pinRequested` found
+ * @param imageDigest the result of `pinRequested`
  */
 export async function cellsWithout(
   context: ApiContext,
@@ -207,7 +208,7 @@ export async function imageOutlook(
   };
 }
 
-/** The cells with instances of an LRP, and what they run. */
+/** Returns the cells running an LRP's instances, each with its image. */
 export function runningImages(
   state: ClusterState,
   { guid }: Pick<DesiredLrp, 'guid'>,
@@ -224,7 +225,7 @@ export function runningImages(
   return [...images.values()].slice(0, heldCells);
 }
 
-/** Cells whose engine can answer. Docker comes first, because older Podman cannot ask a registry. */
+/** Returns cells with a working engine. Docker comes first, because older Podman cannot query a registry. */
 export function askable({ dispatcher }: Asking, { cells }: ClusterState): readonly CellId[] {
   const all = [...cells.values()]
     .map(({ value }) => value)
@@ -243,9 +244,9 @@ export class CellImageLookup implements ImageLookup {
   readonly #shareRegistry = sharedQuestions<RegistryImage>();
   /** Registries that took too long. */
   readonly #slow = new Set<string>();
-  /** The last answer about each image, for the plan that follows. */
+  /** The last registry result per image, reused by the plan that follows. */
   readonly #said = new Map<string, InRegistry>();
-  /** The `VOLUME`s that cells have named last for each image. */
+  /** The `VOLUME`s that cells last reported for each image. */
   readonly #volumes = new Map<string, readonly string[]>();
 
   constructor(asking: Asking) {
@@ -285,7 +286,7 @@ export class CellImageLookup implements ImageLookup {
         held.set(cellId, await this.#shareHeld(`${cellId} ${image} ${firstMs}`, question));
         first.resolve();
       } catch {
-        // A cell that cannot say has no part in the decision.
+        // Ignore cells that fail to respond.
       }
     };
     const enough = Promise.withResolvers<void>();
@@ -330,7 +331,7 @@ export class CellImageLookup implements ImageLookup {
     return answer;
   }
 
-  /** The first cell alone, and when it fails or takes long the others with it. */
+  /** Queries the first cell, then others in parallel if it fails or is slow. */
   async #askInTurn([first, ...others]: readonly CellId[], image: string): Promise<RegistryImage> {
     if (first === undefined) throw new SkepError('Unavailable', noCell);
     const { clock } = this.#asking;
@@ -364,7 +365,7 @@ function remember<T>(answers: Map<string, T>, image: string, answer: T): void {
 
 const lostDeadlineMs = 3_000;
 
-/** A rollback names pushed images that no registry has, and that every cell may have lost since. */
+/** Warns about pushed images that no cell has any more. A rollback may reference them, and no registry has them. */
 async function lostImageWarnings(
   context: ApiContext,
   state: ClusterState,
@@ -376,7 +377,7 @@ async function lostImageWarnings(
   const pinned = images.filter((image) => isExact(image) && !running.includes(image));
   if (pinned.length === 0) return [];
   const late = () => new SkepError('Timeout', 'timed out reading the cluster state');
-  // A plan also works without a majority.
+  // Plans must work without quorum.
   const pushes = await withDeadline(context.clock, lostDeadlineMs, signal, late, (within) =>
     readPushed(context.bbs, pinned, within),
   ).catch(() => []);

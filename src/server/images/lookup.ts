@@ -1,22 +1,22 @@
-/** What a server can ask cells and registries about an image. images.ts does it. */
+/** Interface for querying cells and registries about an image. Implemented in images.ts. */
 import type { CellId } from '../../model/ids.ts';
 import type { Held, InRegistry } from './core/image-outlook.ts';
 
 export interface ImageLookup {
-  /** The last answer about an image. */
+  /** The last registry result for an image. */
   lastAnswer(image: string): InRegistry | undefined;
-  /** The `VOLUME`s of an image, by the last answers of cells. */
+  /** An image's `VOLUME`s, as last reported by cells. */
   volumesOf(image: string): readonly string[] | undefined;
-  /** A new question begins, so the cells may answer this time. */
+  /** Clears a cached no-response result before a new lookup. */
   forget(image: string): void;
-  /** Notes that no registry was asked, because none of so many cells has answered. */
+  /** Records that the registry was not queried because none of the cells responded. */
   unanswered(image: string, cells: number): InRegistry;
   /**
-   * What these cells have under a name, in their order. Cells that do not answer in time are missing.
-   * @param firstMs how long to wait while none has answered
+   * Returns each cell's image for a name, in cell order. Cells that time out are omitted.
+   * @param firstMs how long to wait for the first response
    */
   held(cells: readonly CellId[], image: string, signal: AbortSignal, firstMs?: number): Promise<Held>;
-  /** What the registry has under a name. Never waits for longer than `withinMs`. */
+  /** Looks up a name in its registry, waiting at most `withinMs`. */
   inRegistry(
     cells: readonly CellId[],
     image: string,

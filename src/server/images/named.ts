@@ -1,4 +1,4 @@
-/** Which images anything in the store names, also in the records that no server has in its copy. */
+/** Finds which images are referenced anywhere in the store, including by records outside the replica. */
 import { inSlices } from '../../base/slices.ts';
 import { fullImageName, imagesToRun } from '../../model/image-name.ts';
 import { neededImages } from '../../store/core/needed-images.ts';
@@ -9,7 +9,10 @@ import { readPushed } from './pushed.ts';
 
 type Reading = Pick<ApiContext, 'replica' | 'bbs' | 'clock'>;
 
-/** `older`: only a rollback needs these. Undefined while this server may not know all LRPs. */
+/**
+ * `older` lists images needed only for a rollback. Returns undefined while this server's list of LRPs may be
+ * incomplete.
+ */
 export async function namedImages(context: Reading, asked: readonly string[], signal: AbortSignal) {
   const { replica, clock } = context;
   await replica.untilCurrent();
@@ -26,7 +29,7 @@ export async function namedImages(context: Reading, asked: readonly string[], si
   return { needed: [...needed], older };
 }
 
-/** A schedule names a tag, and each run takes what was last pushed under it. A copy on a cell may lack that tag. */
+/** Resolves each schedule's tag to its latest push, as a run would. The copy on a cell may not carry that tag. */
 export async function scheduledPushes({ replica, bbs }: Reading, signal: AbortSignal) {
   const jobs = [...replica.state.schedules.values()].flatMap(({ value: { name, job } }) =>
     job.kind === 'image' ? { name, domain: job.task.domain, image: job.task.image } : [],
@@ -46,7 +49,7 @@ export async function scheduledPushes({ replica, bbs }: Reading, signal: AbortSi
   return found;
 }
 
-/** A rollback brings back a removed service, and an application that is down. Their LRPs are gone. */
+/** Revisions cover removed services and stopped applications, which have no LRPs but can be restored by a rollback. */
 async function imagesOfRevisions(context: Reading, signal: AbortSignal): Promise<string[]> {
   const images: string[] = [];
   for (const { value } of context.replica.state.applications.values()) {

@@ -1,4 +1,4 @@
-/** Which instances and tasks wait for an image or run a step, and how far their cells are. */
+/** Adds image pull and setup step progress to instances and tasks. */
 
 import type { InstanceView, TaskView } from '../../api/workloads/row-shapes.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -25,7 +25,7 @@ export function taskWithPull(state: ClusterState, task: Task): TaskView {
   return pulling === undefined ? task : { ...task, pulling };
 }
 
-/** The instances whose pull may have changed, because their cell has said something new. */
+/** Returns the starting instances on changed cells, whose pull progress may have changed. */
 export function startingOn(state: ClusterState, { cells }: Touched): ActualRef[] {
   const claims = [...cells].flatMap((cellId) => [...(state.claimsByCell.get(cellId)?.values() ?? [])]);
   return claims.filter(({ record }) => record.value.state === 'CLAIMED');

@@ -1,4 +1,4 @@
-/** Takes an image from a client to cells. Its name counts as pushed once a cell has it. */
+/** Pushes an image from a client to cells. The push is recorded if at least one cell receives it. */
 
 import type { Caller } from '../../api/access.ts';
 import { type PushCell, type PushQuery, pushTargets } from '../../api/images/image-copies.ts';
@@ -16,7 +16,7 @@ import { batchesOf, cellsRunning } from './holders.ts';
 import { notePushed } from './pushed.ts';
 import { type Receiver, relay } from './relay.ts';
 
-/** Never throws: the client gets the reason. */
+/** Never throws. Errors are sent to the client. */
 export async function servePush(
   context: ApiContext,
   query: PushQuery,
@@ -30,7 +30,8 @@ export async function servePush(
     const content = offered(await client.receive(['offer'], pieceDeadlineMs));
     const { id, platform } = content;
     const cells: CellId[] = [];
-    // A cell gives the image its tag, unless the name is exact. That tag would count for every application.
+    // Use an exact name for a scoped push. Otherwise the cell would tag the image, and the tag would apply to every
+    // application.
     const onCells = application === undefined ? image : `${image}@${id}`;
     for (const batch of batchesOf(pushTargets(await pushCells(context, query, signal), query, platform))) {
       for (const [cellId, { bytes, error }] of await pushTo(context, batch, client, onCells, content)) {
@@ -55,7 +56,7 @@ export async function servePush(
     );
 }
 
-/** By name, so that a push that is begun again chooses the cells that have its beginning. */
+/** Sorted by name, so a retried push picks the cells that already have part of the image. */
 async function pushCells(context: ApiContext, query: PushQuery, signal: AbortSignal): Promise<PushCell[]> {
   const state = await currentState(context, signal);
   refuseOlderHosts(state, capabilities.definitions, 'pushed images');

@@ -1,9 +1,9 @@
 /**
- * Which images were pushed. Each has a record under its tag, which the next push replaces, and one under `NAME@ID`, which
- * is what definitions pin. These records are seldom read, so they are not in the replica.
+ * Records of pushed images. Each push is stored under its tag, which the next push overwrites, and under `NAME@ID`,
+ * which definitions pin. They are rarely read, so they are not in the replica.
  *
- * What a user for one application pushes has both records below that application. Only `NAME@ID` is also written for all,
- * because cells ask by it, and the id proves the content.
+ * A push by an application-scoped user stores both under that application. Only `NAME@ID` is also stored globally,
+ * because cells look it up and the ID guarantees the content.
  */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
@@ -23,7 +23,7 @@ export const pushedSchema = z.object({
   image: z.string(),
   id: digestSchema,
   platform: z.string(),
-  /** Some cells that got it. They are asked first. */
+  /** Some of the cells that received the image. These are queried first. */
   cells: z.array(cellIdSchema),
 });
 export type PushedImage = z.infer<typeof pushedSchema>;
@@ -38,7 +38,7 @@ function pushedOf(record: StoredRecord | undefined): PushedImage | undefined {
   });
 }
 
-/** In the order of the names. Undefined: that one was not pushed. */
+/** Returns one entry per name, in order, with undefined for images that were not pushed. */
 export async function readPushed(
   bbs: Bbs,
   images: readonly string[],
@@ -53,7 +53,10 @@ export async function readPushed(
   ).records.map(pushedOf);
 }
 
-/** The id of what was last pushed under a name, first for this application. Without a majority it fails as soon as a change does. */
+/**
+ * Returns the ID last pushed under a name, preferring this application's pushes. Without quorum, it fails as fast as a
+ * write.
+ */
 export async function pushedId(
   context: ApiContext,
   image: string,
@@ -90,7 +93,7 @@ export interface PushRecord extends PushedImage, Pick<StoredRecord, 'key' | 'rev
   readonly exact: string;
 }
 
-/** Without the records that cannot be read. */
+/** Skips unreadable records. */
 export async function listPushes(bbs: Bbs, signal: AbortSignal): Promise<PushRecord[]> {
   return (await bbs.list(pushedImagePrefix, { signal })).records.flatMap(({ key, revision, value }) => {
     const pushed = readJson(pushedSchema, value);
@@ -98,7 +101,7 @@ export async function listPushes(bbs: Bbs, signal: AbortSignal): Promise<PushRec
   });
 }
 
-/** Their tags mean the images of a registry again. A record that a newer push has written stays. */
+/** Deletes push records, so their tags resolve to the registry again. Records overwritten by a newer push are kept. */
 export async function forgetPushes(
   bbs: Bbs,
   records: readonly PushRecord[],

@@ -1,4 +1,4 @@
-/** Saves, lists and deletes the logins and settings of registries. */
+/** Saves, lists and deletes registry credentials and settings. */
 import { X509Certificate } from 'node:crypto';
 import { changedRegistry, registryText } from '../../api/images/registry-change.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -15,7 +15,7 @@ import { askable } from './images.ts';
 
 /** One cell may be cut off from the registry. */
 const testCells = 2;
-/** The cell gives up earlier, and says why. */
+/** Longer than the cell's own timeout, so the cell can report the reason. */
 const testDeadlineMs = 12_000;
 
 const listRegistries: Handler<'listRegistries'> = async (context, _input, call) => ({
@@ -61,7 +61,7 @@ const logoutRegistry: Handler<'logoutRegistry'> = async (context, { params: { ho
       const hint = "list the configured registries with 'skep registry ls'";
       throw new SkepError('ResourceNotFound', `not logged in to ${host}`, { hint });
     }
-    // The settings of a path are only for its login.
+    // A path's settings exist only for its credentials, so clear them too.
     const settings = hostOfPlace(host) === host ? before : { ...before, ca: undefined, plainHttp: false };
     const next = { ...settings, username: undefined, at: context.clock.now(), by: call.actor };
     return storing(context, call, next, 'logged out');
@@ -69,7 +69,7 @@ const logoutRegistry: Handler<'logoutRegistry'> = async (context, { params: { ho
   return { revision, registry: result };
 };
 
-/** A registry without a login and without settings has no record. */
+/** Deletes the record if the registry has neither credentials nor settings. */
 function storing(context: ApiContext, call: Call, registry: Registry, deed: string): Decision<Registry> {
   const { host, username } = registry;
   const text = registryText(registry);
@@ -89,7 +89,7 @@ async function sealedPut({ vault }: ApiContext, host: string, password: string, 
   return { key, value: await vault.seal(key, new TextEncoder().encode(password), { signal }) };
 }
 
-/** Only the certificates, because every viewer can read them, and such files often have a key too. */
+/** Extracts only the certificates, because viewers can read them and PEM files often include a private key. */
 function certificatesOf(pem: string): string {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [''];
   try {
@@ -104,7 +104,7 @@ function certificatesOf(pem: string): string {
   }
 }
 
-/** Cells pull, so a cell tests. Returns the one that got in. */
+/** Tests the login from a cell, since cells do the pulling. Returns the cell that succeeded. */
 async function test(context: ApiContext, source: Source, signal: AbortSignal): Promise<CellId> {
   let reason = `no host is available to test ${source.host}`;
   for (const cellId of askable(context, context.replica.state).slice(0, testCells)) {

@@ -1,4 +1,7 @@
-/** Tells cells where to ask for an image, and with which logins. It reads the store each time, so a new login counts at once. */
+/**
+ * Gives cells the registries, mirrors and credentials for an image. Reads the store each time, so new credentials apply
+ * immediately.
+ */
 import { SkepError } from '../../base/core/errors.ts';
 import { registryHostOf, repositoryOf } from '../../model/image-name.ts';
 import { hostOfPlace, placesOf, registrySchema, type Source } from '../../model/registry.ts';
@@ -10,8 +13,8 @@ import type { CellContext } from '../cell-report.ts';
 type Reading = Pick<CellContext, 'bbs' | 'vault'>;
 
 /**
- * The mirrors first, and the registry itself last.
- * @param repository as `repositoryOf` gives it, or only the registry
+ * Returns the mirrors, followed by the registry itself.
+ * @param repository the result of `repositoryOf`, or just the registry
  */
 export async function sourcesOf(
   context: Reading,
@@ -34,7 +37,9 @@ export async function sourcesOf(
 
 const placeOfMirror = (mirror: string): string => mirror.replace(/^[^/]+/, registryHostOf(`${mirror}/a`));
 
-/** The login of the longest path counts, with its own CA or plain HTTP. Mirrors belong to the whole registry. */
+/**
+ * Uses the credentials, CA and plain HTTP setting of the longest matching path. Mirrors apply to the whole registry.
+ */
 async function readRegistry({ bbs, vault }: Reading, repository: string, signal: AbortSignal) {
   const places = placesOf(repository);
   const { records } = await bbs.read([...places.map(registryKey), ...places.map(loginKey)], { signal });
@@ -50,11 +55,11 @@ async function readRegistry({ bbs, vault }: Reading, repository: string, signal:
 
 interface Asked {
   readonly host: string;
-  /** An older cell does not say. */
+  /** Not sent by older cells. */
   readonly repository?: string | undefined;
 }
 
-/** A cell learns only about the registries and paths of what it must run. */
+/** A cell gets sources only for the registries and paths that its workloads use. */
 export async function sourcesForCell(context: CellContext, { host, repository }: Asked) {
   const { replica, cellId, signal } = context;
   const isMeant = (image: string): boolean =>

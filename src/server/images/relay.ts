@@ -1,4 +1,7 @@
-/** Passes an image from one sender to several cells. Each piece arrives once, and the server holds one at a time. */
+/**
+ * Relays an image from one sender to several cells. Each chunk is received once, and the server buffers only one at a
+ * time.
+ */
 import { free } from '../../base/buffers.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { engineDeadlineMs, type ImageWire, offerOf, pieceDeadlineMs } from '../../base/image-wire.ts';
@@ -6,13 +9,13 @@ import { type ImageContent, type LayerPart, partsFor, piecesOf } from '../../mod
 
 export interface Receiver {
   readonly wire: ImageWire;
-  /** How much it has got. */
+  /** Bytes received so far. */
   bytes: number;
-  /** Why it does not have the image. */
+  /** Set if the transfer to this receiver failed. */
   error?: unknown;
 }
 
-/** A cell asks again when its engine wants all layers, when a layer was damaged, and when it has made room. */
+/** A cell requests layers again if its engine needs all of them, if one was corrupt, or after freeing disk space. */
 const roundsMax = 16;
 
 /** Throws when the sender fails. A receiver that fails gets its `error`, and the others continue. */
@@ -52,7 +55,7 @@ export async function relay(
         await one.wire.send(piece, pieceDeadlineMs);
         one.bytes += bytes;
       });
-      // A write that has timed out still uses it.
+      // A timed-out write may still be using the buffer.
       if (waiting.size === count) free(piece);
     }
   }

@@ -1,4 +1,4 @@
-/** Pins the images of sidecars, as that of the main container is pinned. */
+/** Pins sidecar images in the same way as the main container's image. */
 import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
 import { unkeptText } from '../../api/volumes/kept-data.ts';
 import { capabilities } from '../../model/capabilities.ts';
@@ -17,15 +17,18 @@ interface Work extends OfApplication {
   readonly sidecars?: readonly Sidecar[] | null | undefined;
 }
 
-/** In a Compose file, `always` means that each `skep up` and each restart pins the newest image. Elsewhere it keeps the name. */
+/**
+ * In a Compose file, `always` pins the latest image on every `skep up` and restart. Elsewhere it leaves the name
+ * unpinned.
+ */
 export const asPinnedByUp = <T extends Pick<Sidecar, 'pull'>>(container: T): T =>
   container.pull === 'always' ? { ...container, pull: undefined } : container;
 
 /**
- * The sidecars with their digests. Throws while a host does not know sidecars.
+ * Returns the sidecars with their digests. Throws if a host does not support sidecars.
  *
- * @param before what should run so far
- * @param up for `skep up`: an image stays until the file names another one, somebody pushes one, or it is pulled
+ * @param before the current definition
+ * @param up set for `skep up`, which keeps a digest until the file changes the image, or it is pushed or pulled
  */
 export async function pinSidecars(
   context: ApiContext,
@@ -41,7 +44,7 @@ export async function pinSidecars(
     const old = before?.sidecars?.find(({ name }) => name === sidecar.name);
     const isSame = old?.image === sidecar.image && old.pull === sidecar.pull;
     const { imageDigest } = sidecar;
-    // Who edits a definition and names another image may leave the old digest in it.
+    // A user who changes the image in a definition may have left the old digest in place.
     if (imageDigest !== undefined && (isSame || imageDigest !== old?.imageDigest)) return imageDigest;
     if (up?.pull === false && sidecar.pull !== 'always' && isSame)
       return (await pushedId(context, sidecar.image, signal, domain)) ?? old.imageDigest;
@@ -55,7 +58,7 @@ export async function pinSidecars(
   return { sidecars: await Promise.all(pinned) };
 }
 
-/** The same for an update. */
+/** Like `pinSidecars`, for an update request. */
 export async function withPinnedSidecars<T extends UpdateRequest>(
   context: ApiContext,
   before: Work,
@@ -68,7 +71,7 @@ export async function withPinnedSidecars<T extends UpdateRequest>(
     : request;
 }
 
-/** What a user should know about the images that `pinSidecars` has just asked for. */
+/** Returns notes for the user about the images that `pinSidecars` just resolved. */
 export function sidecarNotes(context: ApiContext, guid: string, work: Work | undefined): string[] {
   return (work?.sidecars ?? []).flatMap((sidecar) => {
     const { name, image, imageDigest } = sidecar;
@@ -85,7 +88,10 @@ export function sidecarNotes(context: ApiContext, guid: string, work: Work | und
   });
 }
 
-/** The cells that lack a new image of any container, when no registry gave it. They must not stop their instances first. */
+/**
+ * Returns the cells that lack a container's new image, if it was not found in a registry. They must not stop their old
+ * instances first.
+ */
 export async function cellsWithoutImages(
   context: ApiContext,
   before: DesiredLrp,

@@ -1,4 +1,4 @@
-/** Decides when to ask about a watched image, what an answer means, and whether Skep may update. All of it is pure. */
+/** Pure logic for watched images: when to poll, how to interpret the result and whether to update automatically. */
 import type { ImageNews } from '../../api/images/image-shapes.ts';
 import { watchText } from '../../api/images/watch-text.ts';
 import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
@@ -16,7 +16,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 
 const retryMs = { least: 60_000, most: 3_600_000 };
 
-/** Throws why the cluster cannot take the setting. */
+/** Throws if the setting is invalid or the cluster does not support it. */
 export function refuseWatch(
   state: ClusterState,
   { guid, watchImage }: Pick<DesiredLrp, 'guid' | 'watchImage'>,
@@ -40,7 +40,10 @@ export function refuseWatch(
 export const isAbout = (watch: ImageWatch, { image, imageDigest }: DesiredLrp): boolean =>
   watch.image === image && watch.imageDigest === imageDigest;
 
-/** The record for what the LRP runs now. Old findings go, because they may be older than this image. */
+/**
+ * Returns the record for the LRP's current image. Findings for a previous image are dropped, since they may be older
+ * than this one.
+ */
 export function watchOf(lrp: DesiredLrp, old: ImageWatch | undefined): ImageWatch {
   if (old !== undefined && isAbout(old, lrp)) return old;
   const { guid, domain, image, imageDigest } = lrp;
@@ -49,7 +52,7 @@ export function watchOf(lrp: DesiredLrp, old: ImageWatch | undefined): ImageWatc
   return { v: 1, guid, domain, image, imageDigest, notBefore, tried, replaced };
 }
 
-/** New settings give an image that was refused another try, with a new rehearsal. */
+/** Changing the settings retries a rejected image, with a new rehearsal. */
 export function withSettings(watch: ImageWatch, { watchImage }: DesiredLrp, now: Millis): ImageWatch {
   const { newer, askedFor } = watch;
   const isRetried = newer?.refusal !== undefined && watchText(askedFor) !== watchText(watchImage);
@@ -60,25 +63,25 @@ export function withSettings(watch: ImageWatch, { watchImage }: DesiredLrp, now:
   };
 }
 
-/** After a failure the pauses grow. */
+/** Returns the time of the next poll, backing off after failures. */
 export function askAt(
   { askedAt, askedFor, failure }: ImageWatch,
   { watchImage }: DesiredLrp,
   now: Millis,
 ): Millis {
   if (watchText(askedFor) !== watchText(watchImage)) return 0;
-  // A clock that was set back must not stop the questions.
+  // Keep polling if the clock was set back.
   if (askedAt === undefined || askedAt > now + retryMs.most) return 0;
   const everyMs = watchImage?.everyMs ?? watchEveryMs;
   if (failure === undefined) return askedAt + everyMs;
   return askedAt + Math.min(Math.max(askedAt - failure.since, retryMs.least), retryMs.most, everyMs);
 }
 
-/** A pause that ends later than any can was noted by a wrong clock. */
+/** Ignores a pause beyond the maximum length, which must come from a wrong clock. */
 export const isPaused = ({ notBefore = 0 }: ImageWatch, now: Millis): boolean =>
   now < notBefore && notBefore <= now + pauseMaxMs + retryMs.most;
 
-/** Why no registry can know a newer image. */
+/** Returns the reason the image cannot be checked against a registry, if any. */
 export function whyUnwatchable({ image, pull }: DesiredLrp, isOwn: boolean): string | undefined {
   if (isExact(image)) return 'the image is pinned to a digest, so it never changes';
   if (isOwn || isBuiltName(image))
@@ -86,15 +89,15 @@ export function whyUnwatchable({ image, pull }: DesiredLrp, isOwn: boolean): str
   return pull === 'never' ? 'its pull policy is never' : undefined;
 }
 
-/** What the LRP pins, or a later digest with the same images for the cells. */
+/** The pinned digest, or a later one whose images are identical for the cells' platforms. */
 export const runningDigest = ({ running, imageDigest }: ImageWatch): string | undefined =>
   running?.digest ?? imageDigest;
 
-/** A failure keeps what earlier answers have found. */
+/** Applies a poll result. A failure keeps earlier findings. */
 export function withNews(watch: ImageWatch, news: ImageNews, now: Millis): ImageWatch {
   const { later, highestTag, sameAs, retryAfterMs } = news;
   const before = runningDigest(watch);
-  // With a later tag it does not matter that the registry has deleted this one.
+  // If a later tag exists, it does not matter that the current one was deleted.
   const digest = news.digest ?? (later && before);
   const failure = later && digest ? undefined : news.failure;
   const asked = {
@@ -124,14 +127,14 @@ export function triedIn(state: ClusterState, lrp: DesiredLrp, { newer }: ImageWa
   return newer && historyOf(state, lrp).find(({ imageDigest }) => imageDigest === newer.digest);
 }
 
-/** Why Skep does not update to the newer image by itself, although the user has allowed updates. */
+/** Returns the reason Skep will not apply the newer image even though automatic updates are on. */
 export function whyNoUpdate(state: ClusterState, lrp: DesiredLrp, watch: ImageWatch): string | undefined {
   const { newer, running, tried } = watch;
   if (newer === undefined) return undefined;
   const earlier = triedIn(state, lrp, watch);
   if (earlier?.failed !== undefined) return 'an earlier update to this image failed';
   if (earlier !== undefined || tried.includes(newer.digest)) return `${lrp.guid} has run this image before`;
-  // A local image may have the name of a stranger's image in a registry.
+  // A local image may share its name with an unrelated image in a registry.
   if (lrp.imageDigest === undefined) return 'the digest of the running image is unknown';
   if (newer.major === undefined || running?.major === undefined)
     return 'there is no version tag to confirm that the major version is unchanged';

@@ -1,6 +1,6 @@
 /**
- * Which problem causes which. Each rule needs evidence in the records, because an outage that is filed under the wrong
- * cause gets no message of its own.
+ * Determines which problems cause others. Each rule needs evidence in the records, because a misattributed outage gets
+ * no alert of its own.
  */
 import type { FoundProblem } from '../../api/status/problem.ts';
 import type { ProblemCode } from '../../api/status/problem-codes.ts';
@@ -22,7 +22,7 @@ const noMajority: readonly ProblemCode[] = ['quorum.lost', 'leader.slow'];
 const diskBroken: readonly ProblemCode[] = ['disk.failing', 'disk.readonly', 'disk.full', 'disk.files'];
 const hostBroken: readonly ProblemCode[] = ['cell.lost', ...diskBroken, 'engine.down', 'network.docker'];
 
-/** The causes of each code among the problems of the same host and of the whole cluster, the deepest first. */
+/** The possible causes of each code, among same-host and cluster-wide problems, most fundamental first. */
 const onSameHost: Readonly<Partial<Record<ProblemCode, readonly ProblemCode[]>>> = {
   'leader.none': noMajority,
   'servers.unknown': noMajority,
@@ -46,13 +46,13 @@ const onSameHost: Readonly<Partial<Record<ProblemCode, readonly ProblemCode[]>>>
   'network.proxy': diskBroken,
 };
 
-/** For so long after the loss of a host, it explains the errors of its routes. */
+/** How long route errors are attributed to a host's loss. */
 const lossEchoMs = 5 * 60_000;
 
 export interface CauseContext {
   readonly state: ClusterState;
   readonly now: Millis;
-  /** For each `lrp.unhealthy`, the instances that should serve and do not. */
+  /** For each `lrp.unhealthy` problem, the instances that should be serving but are not. */
   readonly failing: ReadonlyMap<FoundProblem, readonly UnhealthyInstance[]>;
   /** The LRPs that ran on a lost host. */
   ranOn(host: string): ReadonlySet<ProcessGuid>;
@@ -72,7 +72,7 @@ export class Causes {
     this.#byTask = Map.groupBy(problems, ({ concerns }) => concerns?.task);
   }
 
-  /** The problems that have no cause themselves, and together explain this one. That may be the problem itself. */
+  /** Returns a problem's root causes, or the problem itself if it has none. */
   rootsOf(one: FoundProblem): FoundProblem[] {
     const causes = this.#causesOf(one).filter((cause) => cause !== undefined);
     return causes.length === 0 ? [one] : [...new Set(causes.flatMap((cause) => this.rootsOf(cause)))];
@@ -102,7 +102,7 @@ export class Causes {
     if (code === 'cells.none') return this.#all('cell.lost');
     if (code === 'update.waiting')
       return [this.#find(['lrp.unhealthy'], subject)].filter((lrp) => lrp?.severity === 'error');
-    // A later update of the same LRP has another time.
+    // Compare times to exclude a later update of the same LRP.
     if (code === 'update.failed')
       return [this.#find(['image.rollback'], subject)].filter((image) => image?.since === one.since);
     if (code === 'schedule.blocked') return [this.#find(['schedule.failed'], subject)];
@@ -125,7 +125,7 @@ export class Causes {
     return now - (loss?.since ?? now) < lossEchoMs ? loss : undefined;
   }
 
-  /** Nothing is known about them. They share the causes of the listed ones, if each of those has one. */
+  /** Problems beyond the list limit have no details. They share the listed ones' causes, if each of those has one. */
   #ofUnlisted({ code, severity }: FoundProblem): FoundProblem[] {
     const listed = this.#all(code).filter((one) => one.severity === severity && one.count === undefined);
     const roots = listed.flatMap((one) => this.rootsOf(one));
@@ -154,7 +154,7 @@ export class Causes {
     );
   }
 
-  /** No cell can take anything, so one that is broken is a cause. */
+  /** If placement found no usable cell, blames a broken one. */
   #ofNoCell(refusal: string | undefined): FoundProblem | undefined {
     if (refusal !== 'no-cells' && refusal !== 'no-usable-cell') return undefined;
     const broken = [...this.#scene.state.cells.keys()].map((host) => this.#find(hostBroken, host));
@@ -179,7 +179,7 @@ export class Causes {
     return this.#byTask.get(guid)?.[0] ?? update ?? this.#ofTaskHost(task);
   }
 
-  /** The host for which a task waits or has waited in vain, or with which it was lost. */
+  /** Finds the host problem that blocked a task's placement or caused its loss. */
   #ofTaskHost({ placementError, cause, cellId, failed }: Task): FoundProblem | undefined {
     if (cause?.code === 'task-lost' || cause?.code === 'task-cell-lost')
       return this.#find(['cell.lost'], cellId);

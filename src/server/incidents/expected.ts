@@ -1,4 +1,4 @@
-/** What somebody asked for is no incident, until it takes too long. */
+/** Requested operations are not incidents unless they take too long. */
 
 import type { FoundProblem } from '../../api/status/problem.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -13,7 +13,7 @@ import { type UnhealthyInstance, unhealthyInstances } from '../workloads/unhealt
 import { patienceMs } from './policy.ts';
 import { volumeIn } from './subjects.ts';
 
-/** The instances of an LRP that should serve by now, and do not. */
+/** Returns an LRP's instances that should be serving by now but are not. */
 export function failingInstances(
   state: ClusterState,
   guid: ProcessGuid,
@@ -45,7 +45,7 @@ function failsByPause(
   return failedAt < pauses.until(guid);
 }
 
-/** The other problems that a planned pause brings with it. */
+/** True for other problems that are side effects of a planned pause. */
 export function comesWithPause(
   state: ClusterState,
   one: FoundProblem,
@@ -67,7 +67,7 @@ function expectedUntil(state: ClusterState, desired: DesiredLrp, instance: Unhea
   if (trouble === 'crashed' || isLooping) return change;
   if (ordinary === undefined) return Math.max(change, desired.updatedAt + patienceMs.start);
   const { since, placementError, turnedAwayAt, retire } = ordinary;
-  // One that does not stop is a problem of its own.
+  // An instance that fails to stop is reported as a separate problem.
   if (retire !== undefined) return Infinity;
   if (placementError !== undefined && !isTurn(placementError)) {
     const { code, said } = placementError.cause ?? {};
@@ -76,12 +76,12 @@ function expectedUntil(state: ClusterState, desired: DesiredLrp, instance: Unhea
   }
   if (state.lrpWatch.unreadySince(desired.guid, instance.index) !== undefined) return change;
   if (ordinary.state === 'RUNNING') return Math.max(change, (turnedAwayAt ?? since) + patienceMs.start);
-  // The brain moves a start that hangs, and each move changes `since`.
+  // The brain reschedules a hung start, which resets `since`.
   const begunAt = Math.min(since, state.lrpWatch.startingSince(desired.guid) ?? since);
   return Math.max(change, begunAt + Math.max(patienceMs.pull, desired.startTimeoutMs));
 }
 
-/** An update, a restart and the first `skep up` of a service judge their instances themselves. */
+/** Updates, restarts and a service's first `skep up` report their own instance failures. */
 function changeUntil(state: ClusterState, { guid, domain }: DesiredLrp, instance: UnhealthyInstance): Millis {
   const rollout = activeRollout(state, guid);
   const turn = rollout?.turns.find(({ index }) => index === instance.index);
@@ -99,7 +99,7 @@ function changeUntil(state: ClusterState, { guid, domain }: DesiredLrp, instance
     : 0;
 }
 
-/** For all problems but that of an LRP's instances. */
+/** Handles every problem except unhealthy LRP instances; see `failingInstances`. */
 export function isExpected(
   state: ClusterState,
   { code, subject, since }: FoundProblem,
@@ -115,7 +115,7 @@ export function isExpected(
     const { by, problem } = activeRollout(state, subject as ProcessGuid)?.change?.pause ?? {};
     return (by !== undefined || problem?.code === 'canary') && lastsLess(patienceMs.decision);
   }
-  // The run fails when it has waited too long, and its schedule then says why.
+  // A scheduled run fails if it waits too long, and its schedule reports that.
   if (code === 'task.unplaced') return state.tasks.get(subject as TaskGuid)?.value.schedule !== undefined;
   if (code === 'image.newer') return hasTriedNewer(state, subject as ProcessGuid);
   if (code === 'image.rollback')
@@ -127,7 +127,7 @@ export function isExpected(
   return false;
 }
 
-/** Then its rollback was sent, or somebody has chosen the older image. */
+/** If the newer image was already tried, its rollback was reported or a user chose the older one. */
 function hasTriedNewer(state: ClusterState, guid: ProcessGuid): boolean {
   const [lrp, watch] = [state.desired.get(guid)?.value, state.imageWatches.get(guid)?.value];
   return lrp !== undefined && watch !== undefined && triedIn(state, lrp, watch) !== undefined;

@@ -1,4 +1,4 @@
-/** Which container has the log that explains an incident. */
+/** Finds the container whose log explains an incident. */
 import type { CrashCause } from '../../model/crash-cause.ts';
 import { neverRan } from '../../model/crash-cause.ts';
 import { type CellId, instanceName, type Millis, type ProcessGuid, type TaskGuid } from '../../model/ids.ts';
@@ -8,16 +8,16 @@ import { unhealthyInstances } from '../workloads/unhealthy.ts';
 import type { Incident } from './incident.ts';
 
 export interface FailedContainer {
-  /** Absent: there is no log to ask for. */
+  /** Undefined if there is no log to fetch. */
   readonly cellId?: CellId | undefined;
   readonly request: {
     readonly instanceGuid: string;
     readonly previous: boolean;
     readonly instance?: { readonly guid: string; readonly index: number };
   };
-  /** It has ended, and had secrets. */
+  /** True if the container has exited and had secrets. */
   readonly hadSecrets?: boolean;
-  /** The few lines that its cell put into the record, with the secrets hidden. */
+  /** The last lines that the cell saved in the record, with secrets masked. */
   readonly recorded?: string | undefined;
 }
 
@@ -51,7 +51,7 @@ function ofTask(state: ClusterState, guid: TaskGuid): FailedContainer | undefine
   };
 }
 
-/** The record forgets its crashes when it returns to the old definition, but the event log has the cell. */
+/** A rollback clears the instance's crash history, so find the cell in the event log. */
 function ofUpdate(state: ClusterState, guid: ProcessGuid): FailedContainer | undefined {
   const rollout = state.rollouts.get(guid)?.value;
   const index = (rollout?.change?.pause?.problem ?? rollout?.change?.back?.problem ?? rollout?.ended?.problem)
@@ -73,7 +73,7 @@ function crashed(
 ): FailedContainer {
   const all = [...(definitions.get(guid)?.values() ?? [])];
   return {
-    // Its cell may still keep the container of an earlier crash.
+    // If it never ran, the cell might return the log of an earlier crash.
     cellId: neverRan(cause) ? undefined : cellId,
     request: {
       instanceGuid: '',

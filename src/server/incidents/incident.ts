@@ -1,33 +1,33 @@
-/** One cause that is worth a message. */
+/** A root cause that warrants an alert. */
 import type { ProblemCode, restoredCode, Severity } from '../../api/status/problem-codes.ts';
 import type { Millis } from '../../model/ids.ts';
 
 export interface Incident {
-  /** The same for as long as it lasts, also when its severity changes. */
+  /** Stable for the incident's lifetime, even if its severity changes. */
   readonly key: string;
   readonly code: ProblemCode | typeof restoredCode;
   readonly subject?: string;
   readonly severity: Severity;
-  /** Empty: it concerns the cluster. */
+  /** Empty for a cluster-wide incident. */
   readonly applications: string[];
   /** One line. */
   readonly title: string;
   /** The reason. */
   readonly text: string;
-  /** The next command. */
+  /** The suggested next command. */
   readonly hint?: string;
   /** What the cause has taken down. */
   readonly affected: string[];
-  /** The keys that its effects would have alone. */
+  /** The keys that its effects would have as separate incidents. */
   readonly covers: string[];
-  /** Those of them that are a service that is down, or a decision that waits. */
+  /** The covered keys that represent a service outage or a pending decision. */
   readonly outages?: string[];
   readonly since?: Millis;
   /** How long it must last before it is sent. */
   readonly afterMs: number;
-  /** It has no end that is worth a message, such as a rollback. */
+  /** True for a one-off event, such as a rollback, which gets no resolution message. */
   readonly isEvent: boolean;
-  /** Whose log `lastLinesOf` reads. Without `which`: that of the LRP's worst instance. */
+  /** The workload whose log `lastLinesOf` reads. Without `which`, uses the LRP's least healthy instance. */
   readonly logOf?:
     | { readonly lrp: string; readonly which?: 'serving' | 'update' }
     | { readonly task: string };
@@ -36,7 +36,7 @@ export interface Incident {
 export const incidentKey = (code: string, subject: string): string => `${code} ${subject}`.trim();
 
 /**
- * A full disk may have been sent hours before it takes a service down. That must get a message too, so the incident
- * then has this after its key, and covers the one before.
+ * Appended to an incident's key once it causes an outage. A full disk may be reported hours before it takes a service
+ * down, which needs a new alert that covers the earlier one.
  */
 export const outageMark = ' outage';

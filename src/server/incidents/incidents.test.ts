@@ -1,4 +1,4 @@
-/** From records to incidents: what is sent, what one cause covers, and what stays silent. */
+/** Tests how records become incidents: what is sent, grouped under one cause or suppressed. */
 import { describe, expect, test } from 'vitest';
 import {
   crashedOn,
@@ -67,7 +67,7 @@ function firstUp(state: string, endedAt?: number): ClusterRecords {
 }
 
 describe('one cause is one incident', () => {
-  test('a lost host names its services, volumes, server and routes', () => {
+  test("a lost host's incident lists its services, volumes, server and routes", () => {
     const standby = { id: 'copy', kind: 'standby', cellId: a, epoch: 1, at: builtAt } as const;
     const waits = refused({ code: 'volume-home', cellId: b });
     const { incidents } = look(
@@ -162,7 +162,7 @@ describe('one cause is one incident', () => {
     ],
   ])('%s', (_name, parts, around, wanted) => expect(keys(parts, around).sort()).toEqual(wanted));
 
-  test('a rollback says that the data did not return, and nothing repeats that later', () => {
+  test('a rollback reports that volume data was not rolled back, with no later repeat', () => {
     const writers = [{ lrp: 'web', lrpEpoch: 'epoch', definition: 2, update: 'u1' }];
     const changed = [update('web', back), volume('data', 'a', { writers })];
     expect(keys([lrp('web', [running]), ...changed], { afterMs: 120 * minute })).toEqual([]);
@@ -198,7 +198,7 @@ const expected: (readonly [string, ClusterRecords[], minutes: number, key: strin
 ];
 
 for (const [name, parts, minutes, key, around] of expected) {
-  test(`${name} is silent for ${minutes} minutes, and then sent`, () => {
+  test(`${name} is suppressed for ${minutes} minutes, then sent`, () => {
     for (const afterMs of [0, 2 * minute, minutes * minute - 1])
       expect(keys(parts, { ...around, afterMs })).toEqual([]);
     expect(keys(parts, { ...around, afterMs: minutes * minute })).toEqual([key]);
@@ -219,7 +219,7 @@ test.each<readonly [string, ClusterRecords[]]>([
   ],
   ['a job that is waiting to be scheduled', [{ tasks: [buildTask({ ...noRoom, schedule: 'night' })] }]],
   ["yesterday's failed task", [failedTask({ firstCompletedAt: builtAt - 120 * minute })]],
-])('%s is no incident', (_name, parts) => expect(keys(parts, { afterMs: 2 * minute })).toEqual([]));
+])('%s is not an incident', (_name, parts) => expect(keys(parts, { afterMs: 2 * minute })).toEqual([]));
 
 test.each<readonly [string, ClusterRecords[], object]>([
   [
@@ -248,14 +248,16 @@ test.each<readonly [string, ClusterRecords[], object]>([
     [failedTask({ crashCause: { code: 'exited', status: 2 } })],
     { text: 'task job failed: exit 2', isEvent: true, logOf: { task: 'job' } },
   ],
-])('%s is sent at once', (_name, parts, wanted) => expect(look(parts).incidents).toMatchObject([wanted]));
+])('%s is an incident immediately', (_name, parts, wanted) =>
+  expect(look(parts).incidents).toMatchObject([wanted]),
+);
 
-test('a new image whose update somebody has aborted is no incident', () => {
+test('a manually aborted image update is not an incident', () => {
   const aborted = { back: { at: builtAt, by: 'ann', problem: { code: 'aborted', text: '' } } };
   expect(keys([lrp('web', [running]), update('web', aborted)], found(['image.rollback', 'web']))).toEqual([]);
 });
 
-test('a new instance that was ready and then fails its check gets no more time, and has the true start', () => {
+test('an instance that fails its check after becoming ready gets no startup grace, and reports the failure time', () => {
   const replica = stateReplica(joined([lrp('web', [running])]));
   const failedAt = builtAt + 7_000;
   const after = (change: object) => {
@@ -269,7 +271,7 @@ test('a new instance that was ready and then fails its check gets no more time, 
   expect(after({ instanceGuid: 'next' })).toEqual([]);
 });
 
-test('the title of a failed backup says that', () => {
+test('titles a failed backup with its volume', () => {
   const ended = { backup: { id: 'j', at: builtAt, outcome: 'failed', text: 'exit 1' } } as const;
   const backup = volumeBackupSchema.parse({
     target: 'sftp:ann@far:/b',
@@ -302,7 +304,7 @@ test('a crash loop is the same incident in each of its phases', () => {
   expect(keys([lrp('web', [{ ...crashedOn('a'), ...running }])], { afterMs: 5 * minute })).toEqual([]);
 });
 
-test('the events have the start of a loop that is older than its record', () => {
+test("takes a crash loop's start time from the events if it predates the record's history", () => {
   const crashes = [90, 50, 30, 0].map((ago) =>
     event({ type: 'instance.crashed', subject: 'web/0', at: builtAt - ago * minute }),
   );
@@ -310,7 +312,7 @@ test('the events have the start of a loop that is older than its record', () => 
   expect(incidents[0]?.since).toBe(builtAt - 50 * minute);
 });
 
-test('a code without a row gets the default of its severity', () => {
+test("a code without a policy uses its severity's default delay", () => {
   const { incidents } = look([], found(['record.corrupt', 'k'], ['memory.low', 'a']));
   expect(incidents.map(({ afterMs, isEvent }) => [afterMs, isEvent])).toEqual([
     [20_000, false],
@@ -318,7 +320,7 @@ test('a code without a row gets the default of its severity', () => {
   ]);
 });
 
-describe('an incident that has left the list', () => {
+describe('an incident that is no longer listed', () => {
   const lasts = (key: string, ...of: Parameters<typeof look>) => {
     const { state, incidents, now } = look(...of);
     expect(incidents.map((one) => one.key)).not.toContain(key);
@@ -333,7 +335,7 @@ describe('an incident that has left the list', () => {
     startedAt: builtAt,
   });
 
-  test('may last beyond the limit of the list, unless its LRP is well', () => {
+  test('may be ongoing if the list is truncated, unless its LRP is healthy', () => {
     expect(keys(many)).toContain('lrp.unhealthy *:error');
     expect(lasts('lrp.unhealthy w129', many)).toBe(true);
     expect(lasts('lrp.unhealthy web', [...many, lrp('web', [running])])).toBe(false);
@@ -353,12 +355,12 @@ describe('an incident that has left the list', () => {
     expect(lasts('disk.full a:/var outage', [])).toBe(false);
   });
 
-  test('may last while its host is lost', () => {
+  test('may be ongoing while its host is lost', () => {
     expect(lasts('disk.full b:/var', [lostHosts(['b'])])).toBe(true);
     expect(lasts('disk.full a:/var', [lostHosts(['b'])])).toBe(false);
   });
 
-  test('may last while a new leader has no history', () => {
+  test('may be ongoing while a new leader has no history', () => {
     expect(lasts('route.errors a.test', [started], { afterMs: 5 * minute })).toBe(true);
     expect(lasts('route.errors a.test', [started], { afterMs: 15 * minute })).toBe(false);
   });

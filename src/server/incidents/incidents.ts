@@ -1,4 +1,4 @@
-/** Decides which problems are worth a message. One cause is one incident, and what somebody asked for is none. */
+/** Decides which problems warrant an alert. Each root cause is one incident, and requested operations are excluded. */
 
 import { type FoundProblem, listedMax } from '../../api/status/problem.ts';
 import { withOutages } from '../../api/status/problem-groups.ts';
@@ -36,7 +36,7 @@ export function incidentsOf(state: ClusterState, found: readonly FoundProblem[],
   const isNews = (one: FoundProblem): boolean => !isOldEvent(one, now);
   for (const one of problems.filter(isNews)) {
     const roots = causes.rootsOf(one).filter(isNews);
-    // An event is as old as its cause. Anything else that outlasts an old event needs its own message.
+    // An event expires with its cause. Any other problem that outlasts an old event needs its own alert.
     if (roots.length === 0 && !policyOf(one.code, one.severity).isEvent) roots.push(one);
     for (const root of roots) {
       const known = effects.get(root) ?? [];
@@ -61,7 +61,7 @@ function worthSending({ state, now, failing }: CauseContext, found: readonly Fou
     if (!unique.has(keyOf(one))) unique.set(keyOf(one), one);
   }
   const all = [...unique.values()];
-  // The list has the worst first. So when most listed ones are expected, the unlisted ones are too.
+  // The list is sorted worst first, so if most listed problems are expected, the unlisted ones are too.
   const groups = Map.groupBy(all, ({ code, severity }) => `${code} ${severity}`);
   return all.filter(
     ({ code, severity, count }) =>
@@ -69,7 +69,7 @@ function worthSending({ state, now, failing }: CauseContext, found: readonly Fou
   );
 }
 
-/** The event log still names the LRPs of a lost host when they run elsewhere. It is read only while a host is lost. */
+/** Finds a lost host's LRPs in the event log, even after they have moved. The log is read only while a host is lost. */
 export function lostWork({ events, roster, desired }: ClusterState): CauseContext['ranOn'] {
   let byHost: Map<string, Set<ProcessGuid>> | undefined;
   const read = () => {
@@ -97,7 +97,7 @@ function incidentOf(context: CauseContext, root: FoundProblem, effects: readonly
   const isOutage = (one: FoundProblem) => one.severity === 'error' || isLoopOfAll(context, one);
   const severity = all.some(isOutage) ? 'error' : 'warning';
   const policy = policyOf(code, severity);
-  // After a restore, all hosts are away until they have found the new store.
+  // After a restore, all hosts appear lost until they reconnect to the new store.
   const isAwaited = code === 'cell.lost' && haveTimeToReturn(state, [subject as CellId], now);
   const unhealthy = new Set(effects.filter((one) => one.code === 'lrp.unhealthy').map((one) => one.subject));
   const ran = new Set(
@@ -111,7 +111,7 @@ function incidentOf(context: CauseContext, root: FoundProblem, effects: readonly
   ];
   const isDown = (one: FoundProblem) => one.code === 'lrp.unhealthy' && isOutage(one);
   const down = effects.find(isDown);
-  // A lost host takes its services down at once.
+  // A lost host takes its services down immediately, so there is no later escalation.
   const isEscalated = down !== undefined && code !== 'cell.lost' && code !== 'zone.lost';
   const logOf = logOfProblem(state, isEscalated ? down : root);
   return {
@@ -130,7 +130,7 @@ function incidentOf(context: CauseContext, root: FoundProblem, effects: readonly
     covers: (isEscalated ? all : effects).map(keyOf),
     outages: [
       ...effects.filter((one) => isDown(one) || one.code === 'volume.takeover').map(keyOf),
-      // Whoever was told that no action is needed must hear when that changes.
+      // Alert again if an outage that needed no action now does.
       ...(root.outage?.needsAction ? [`${keyOf(root)} blocked`] : []),
     ],
     ...(since !== undefined && { since }),
@@ -140,7 +140,7 @@ function incidentOf(context: CauseContext, root: FoundProblem, effects: readonly
   };
 }
 
-/** A lost host promises replacements, but what has its data there waits for a decision. */
+/** A lost host's text promises replacements, so add that services with a volume there need a decision first. */
 function sentenceOf({ code, text, hint, outage }: FoundProblem, effects: readonly FoundProblem[]) {
   const volumes = effects.filter((one) => one.code === 'volume.home' && one.severity === 'error');
   const volume = volumes.find(({ ways = [] }) => ways.length > 1) ?? volumes[0];
@@ -151,7 +151,10 @@ function sentenceOf({ code, text, hint, outage }: FoundProblem, effects: readonl
   };
 }
 
-/** Its problem is an error in each pause and a warning in each run. The incident must not change with that. */
+/**
+ * True if all instances are failing. A crash loop's problem alternates between error and warning, but its incident must
+ * not.
+ */
 function isLoopOfAll({ state, failing }: CauseContext, one: FoundProblem): boolean {
   const [instances = [], lrp] = [failing.get(one), state.desired.get(one.subject as ProcessGuid)?.value];
   return lrp !== undefined && instances.length > 0 && instances.length >= wantedInstances(lrp);
@@ -172,7 +175,7 @@ function affectedBy(
       : [];
   const routes = new Set([root, ...effects].flatMap(routesOf));
   const named = effects
-    // Its cause, the rollback of an image, says the same.
+    // Already described by its cause, the image rollback.
     .filter(({ code }) => code !== 'update.failed')
     .filter(({ code, subject }) => code !== 'route.errors' || !routes.has(subject))
     .sort((a, b) => rank(a) - rank(b))

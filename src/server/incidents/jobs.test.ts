@@ -1,4 +1,4 @@
-/** A job that a lost host has stopped belongs to the incident of that host. */
+/** A job blocked by a lost host is part of that host's incident. */
 import { expect, test } from 'vitest';
 import { look, lostHosts, lrp, raw, refused, running } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import { buildTask, builtAt, type ClusterRecords } from '../../../test/kit/builders.ts';
@@ -36,7 +36,7 @@ test.each<[string, ClusterRecords[]]>([
     'waits for a run that needs its volume',
     [night(like, missed({ task: 'run' }), { task: 'run' }), task(waits)],
   ],
-])('a lost host names a job that %s', (_name, parts) => {
+])("a lost host's incident lists a job that %s", (_name, parts) => {
   expect(incidents(parts)).toMatchObject([
     { key: 'cell.lost b', affected: ['shop_db is down', expect.stringContaining('job night')] },
   ]);

@@ -1,4 +1,4 @@
-/** A whole cell with a fake engine sends the log. Its secrets are real files in a tmpfs. */
+/** Uses a complete cell with a fake engine, and real secret files in a tmpfs. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -67,7 +67,7 @@ async function afterCrash(writes: string[]) {
 
 const counted = Array.from({ length: 30 }, (_, at) => `line ${at}`);
 
-test('it has the last ten lines of the container that crashed, without its secret', async () => {
+test("returns the crashed container's last ten lines, with secrets masked", async () => {
   const world = await afterCrash([...counted, 'login with value of db failed']);
   expect(await world.lines()).toEqual([...counted.slice(-9), 'login with [secret db] failed']);
 });
@@ -85,7 +85,7 @@ test.each(['agent', 'host'] as const)('the secret stays hidden after a restart o
   expect(await world.lines()).toEqual(['login with [secret db] failed']);
 });
 
-test('long lines are cut after the secret is hidden, and the oldest make room', async () => {
+test('truncates long lines after masking secrets, and drops the oldest to fit', async () => {
   const world = await afterCrash([...counted.map(() => '€'.repeat(5_000)), `${'x'.repeat(295)}value of db`]);
   const lines = await world.lines();
   expect(lines.at(-1)).toBe(`${'x'.repeat(295)}[secr…`);
@@ -106,14 +106,14 @@ async function askSilentCell(parts: ClusterRecords[], logOf: NonNullable<Inciden
   return { asked, lines: await lines };
 }
 
-test('a cell that does not answer is not waited for, and the record has some lines', async () => {
+test('falls back to the recorded lines if the cell does not respond', async () => {
   expect(await askSilentCell([lrp('web', [crashedOn('b')])], { lrp: 'web' })).toMatchObject({
     asked: [{ cellId: 'b', previous: true }],
     lines: ['starting', 'no config'],
   });
 });
 
-test('a container that never ran has the answer of the engine, and not the log of an earlier one', async () => {
+test("returns the engine's error, not an earlier log, for a container that never ran", async () => {
   const record = { ...crashedOn('b'), crashCause: { code: 'image-not-found', said: 'no such tag' } };
   expect(await askSilentCell([lrp('web', [record])], { lrp: 'web' })).toEqual({
     asked: [],
@@ -121,7 +121,7 @@ test('a container that never ran has the answer of the engine, and not the log o
   });
 });
 
-test('a rollback asks the cell on which the new instance crashed, and a task its own cell', async () => {
+test("fetches a rollback's log from the cell of the crash, and a task's from its own cell", async () => {
   const parts = [
     update('web', { back: { at: builtAt, problem: { code: 'crashed', index: 1, text: '' } } }),
     event({ type: 'instance.crashed', at: builtAt, subject: 'web/1', cellId: 'b' }),

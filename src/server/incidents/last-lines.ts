@@ -1,4 +1,4 @@
-/** The last lines of the container that an incident is about. The cell hides secrets, as it does for `skep logs`. */
+/** Fetches the last log lines for an incident. The cell masks secrets, as it does for `skep logs`. */
 import { controlSchema, lineText, logFrameSchema, unpackFrame } from '../../api/cells/stream-frames.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -11,14 +11,14 @@ import { type FailedContainer, failedContainerOf } from './failed-container.ts';
 import type { Incident } from './incident.ts';
 
 const lineMaxChars = 300;
-/** A phone's notification holds 4 KB, with the reason and the hint. */
+/** A push notification holds 4 KB, including the reason and hint. */
 const inMessage = { lines: 10, bytes: 2_000 };
 type Limits = typeof inMessage;
 const deadlineMs = 3_000;
 
 type Context = Asking & Pick<ApiContext, 'replica'>;
 
-/** Never throws. When the cell does not answer in time, it returns the lines that the record has. */
+/** Never throws. Falls back to the recorded lines if the cell does not respond in time. */
 export async function lastLinesOf(
   context: Context,
   { logOf }: Pick<Incident, 'logOf'>,
@@ -47,7 +47,7 @@ async function readLog(
     within.addEventListener('abort', stop, { once: true });
     try {
       const { lines, startedAt } = await logOn(socket);
-      // A host that restarts forgets the secrets of ended containers, and an older release then hides nothing.
+      // A reboot erases the secrets of exited containers, and older releases then return the log unmasked.
       return hadSecrets === true && startedAt < cell.registeredAt ? [] : lines;
     } finally {
       within.removeEventListener('abort', stop);

@@ -1,4 +1,4 @@
-/** An incident can leave the list although its cause lasts. Then nobody should read that it is resolved. */
+/** An incident can drop off the list while its cause persists. It must not be reported as resolved. */
 import { kindOfCode, type ProblemCode, problemKinds } from '../../api/status/problem-codes.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -8,7 +8,7 @@ import { unhealthyInstances } from '../workloads/unhealthy.ts';
 import { type Incident, outageMark } from './incident.ts';
 import { hostOf, volumeIn } from './subjects.ts';
 
-/** These are in the memory of each server. After its start, it needs so long to find them again. */
+/** These problems are tracked in server memory, and take this long to detect again after a restart. */
 const relearnMs: Readonly<Partial<Record<ProblemCode, number>>> = {
   'disk.usage': 60_000,
   'lrp.memory': 60_000,
@@ -19,7 +19,7 @@ const relearnMs: Readonly<Partial<Record<ProblemCode, number>>> = {
   'certificate.lockout': 60_000,
 };
 
-/** @param key of an incident that is not among `incidents` */
+/** @param key the key of an incident that is not in `incidents` */
 export function mayLast(
   state: ClusterState,
   incidents: readonly Incident[],
@@ -37,7 +37,7 @@ export function mayLast(
   const one = { code: word as ProblemCode, subject: rest.join(' ') };
   const { code, subject } = one;
   if (subject.startsWith('*:')) return false;
-  // The records know it, also for an LRP beyond the limit of the list, or one that starts again.
+  // Check the records, which also cover LRPs that are restarting or beyond the list limit.
   if (code === 'lrp.unhealthy') {
     const guid = subject as ProcessGuid;
     return state.lrpWatch.missing(guid) > 0 || unhealthyInstances(state, guid, now).length > 0;

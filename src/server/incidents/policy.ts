@@ -1,28 +1,28 @@
-/** How each kind of problem is sent. A code without a row gets the default of its severity. */
+/** The alert policy for each problem code. Unlisted codes use their severity's default. */
 import type { FoundProblem } from '../../api/status/problem.ts';
 import { type ProblemCode, problemKinds, type Severity } from '../../api/status/problem-codes.ts';
 import type { Millis } from '../../model/ids.ts';
 
 const [second, minute] = [1_000, 60_000];
 
-/** An outage is found within about 10 s, and its first message must leave within a minute. */
+/** An outage is detected in about 10 s, and its first alert must be sent within a minute. */
 export const defaultAfterMs: Readonly<Record<Severity, number>> = { error: 20 * second, warning: 2 * minute };
 
 interface Policy {
   readonly afterMs?: number;
-  /** Nothing ends it: it only stops being news. */
+  /** A one-off event, which expires instead of resolving. */
   readonly isEvent?: true;
-  /** It only counts what other problems name. */
+  /** An aggregate of other problems, which is never sent. */
   readonly isSummary?: true;
 }
 
-/** Nothing is broken yet, and an operator who is at work may be about to fix it. */
+/** Nothing is broken yet, and an operator may be about to fix it. */
 const advice = { afterMs: 15 * minute } as const;
 
 const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {
   'instances.crashed': { isSummary: true },
   'instances.unplaced': { isSummary: true },
-  // Whoever waits for the task at a terminal has read its log by then, and that ends the problem.
+  // A user waiting at a terminal will have read the log by then, which clears the problem.
   'task.failed': { isEvent: true, afterMs: 10 * second },
   'update.failed': { isEvent: true, afterMs: 10 * second },
   'image.rollback': { isEvent: true, afterMs: 10 * second },
@@ -31,9 +31,9 @@ const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {
   'certificate.away': { isEvent: true },
   'certificate.user': { isEvent: true },
   'volume.changed': { isEvent: true, afterMs: 10 * second },
-  // On a host that runs only a server, this is how its loss shows.
+  // This is the only sign that a server-only host is lost.
   'server.silent': { afterMs: 40 * second },
-  // Whoever has pushed believes that it runs.
+  // Alert quickly, because the user who pushed assumes that the commit is deployed.
   'follow.waiting': { afterMs: 10 * second },
   'follow.failed': { afterMs: 10 * second },
   'follow.paused': advice,
@@ -58,17 +58,20 @@ export function policyOf(code: ProblemCode, severity: Severity) {
 
 export const eventNewsMs = 60 * minute;
 
-/** A channel that is added today gets no events of yesterday. A notice stays true, and may appear days after its time. */
+/**
+ * Keeps old events from reaching new channels. Notices are exempt: they stay true, and may appear days after their
+ * timestamp.
+ */
 export const isOldEvent = ({ code, severity, since }: FoundProblem, now: Millis): boolean =>
   policyOf(code, severity).isEvent && !problemKinds[code].isNotice && now - (since ?? now) >= eventNewsMs;
 
-/** For so long these are expected. After that they hang, and are sent. */
+/** How long each operation may take before it is considered stuck and triggers an alert. */
 export const patienceMs = {
-  /** Until an instance that runs is ready. */
+  /** For a running instance to become ready. */
   start: 3 * minute,
-  /** Until it runs. The cell reports a crash when anything but the pull takes too long. */
+  /** For an instance to start running. The cell reports a crash if anything but the pull takes too long. */
   pull: 15 * minute,
-  /** One instance in an update, or one service in `skep up`. Both normally fail earlier by themselves. */
+  /** For one instance in an update, or one service in `skep up`. Both normally time out sooner on their own. */
   change: 15 * minute,
   volumeHold: 15 * minute,
   drain: 30 * minute,

@@ -9,7 +9,7 @@ import { volumeOf } from '../../store/core/volumes.ts';
 
 type Named = Pick<FoundProblem, 'code' | 'subject' | 'concerns'>;
 
-/** The first part of its subject, if that names one of these. */
+/** Returns the first part of the subject, if it is one of these kinds. */
 function ownerOf({ code, subject }: Named, ...kinds: string[]): string | undefined {
   const kind = problemKinds[code].subject?.split(':')[0] ?? '';
   return kinds.includes(kind) && !subject.startsWith('*:') ? subject.split(':')[0] : undefined;

@@ -20,13 +20,13 @@ import { knownTarget, sealedText, sinkKey, targetKey, targetOf } from './targets
 
 type NewSink = HandlerInput<'addSink'>['body'];
 
-/** A cell gives its test 10 s. */
+/** Longer than the cell's own 10 s test timeout. */
 const testDeadlineMs = 15_000;
 
 const notFound = (name: string): SkepError =>
   new SkepError('ResourceNotFound', `sink "${name}" not found`, { hint: 'to list sinks: skep sink ls' });
 
-/** None while an older server runs, because it would report the event as a record that cannot be read. */
+/** Writes no event while an older server is running, because it would report the event as unreadable. */
 const auditEvents = (context: ApiContext, call: Call, subject: string, message: string) =>
   olderServer(context.replica.state, capabilities.sinks) === undefined
     ? [putEvent(context, call, { type: 'sink.changed', subject, message })]
@@ -42,7 +42,7 @@ const listSinks: Handler<'listSinks'> = async (context, _input, call) => ({
 const olderCells = ({ cells }: ClusterState) =>
   [...cells.values()].flatMap(({ value }) => (cellKnows(value, capabilities.sinks) ? [] : value));
 
-/** A command that runs twice must not double every line. */
+/** Rejects a duplicate sink, so that rerunning the command does not send every line twice. */
 async function refuseTwin(context: ApiContext, state: ClusterState, body: NewSink, { signal }: Call) {
   for (const { name, applications } of sinksOf(state).filter((one) => one.name !== body.name)) {
     const { url, tenant } = (await knownTarget(context, name, signal)) ?? {};
@@ -76,7 +76,7 @@ const addSink: Handler<'addSink'> = async (context, { body }, call) => {
   const { kind, shown } = parseSinkUrl(url, body);
   const ca = body.ca === undefined ? undefined : readCertificates(body.ca, 'CA').join('');
   const state = await latestState(context, call.signal);
-  // An older cell only sends nothing, and the answer names it.
+  // Only servers must be upgraded. An older cell just sends no logs, and the response says so.
   const older = olderServer(state, capabilities.sinks);
   if (older !== undefined) {
     const message = `server ${older} is running an older Skep version that does not support log sinks`;

@@ -1,4 +1,4 @@
-/** What cells get to know about sinks: the list, and the sealed target of each. */
+/** The sink data sent to cells: the list, and each sink's target, which is stored encrypted. */
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
 import { type SinkList, type SinkTarget, sinkTargetSchema } from '../../api/log-sinks/sink-protocol.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -25,12 +25,12 @@ export const sinkListOf = (state: ClusterState): SinkList => ({
   })),
 });
 
-/** It is sealed with the id and the version, so that no cell sends the lines of an old list to a new address. */
+/** Encrypted together with the ID and version, so a cell with an outdated list never sends logs to a new address. */
 type Sealed = SinkTarget & Pick<CellRequestParams<'sink'>, 'id' | 'version'>;
 
 export const sealedText = (sealed: Sealed): string => JSON.stringify(sealed);
 
-/** Undefined: it is gone, or this server cannot decrypt it. */
+/** Returns undefined if the target is missing or this server cannot decrypt it. */
 export async function knownTarget(
   store: Store,
   name: string,
@@ -40,7 +40,7 @@ export async function knownTarget(
   return text === undefined ? undefined : (JSON.parse(text) as Sealed);
 }
 
-/** It throws `Unavailable`, because another server may have the key. */
+/** Fails with `Unavailable`, because another server may have the key. */
 export async function targetOf(
   store: Store,
   { name, id, version }: CellRequestParams<'sink'>,

@@ -1,4 +1,4 @@
-/** Reads what one cell answers to a search: one message in each line of JSON, in frames that are cut anywhere. */
+/** Reads one cell's response to a log search: newline-delimited JSON, split arbitrarily across frames. */
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { controlSchema, unpackFrame } from '../../api/cells/stream-frames.ts';
 import { type LogMessage, logMessageSchema } from '../../api/logs/log-search.ts';
@@ -9,11 +9,11 @@ import type { CellId } from '../../model/ids.ts';
 import type { Asking } from '../ask-cell.ts';
 
 const openDeadlineMs = 5_000;
-/** A cell that searches says so every 2 s. */
+/** A cell sends a keepalive every 2 s while it searches. */
 const silenceMs = 10_000;
 const messageMaxChars = 8 * 1024 * 1024;
 
-/** Ends after the message `end`, which it leaves out. Throws why the answer is not whole. */
+/** Yields messages up to, but not including, `end`. Throws if the response is incomplete. */
 export async function* cellAnswer(
   { dispatcher, clock }: Asking,
   cellId: CellId,

@@ -1,4 +1,4 @@
-/** Which cells a search of logs asks, and which cells may have lines but cannot be asked. */
+/** Selects the cells to query in a log search, and lists those that may have logs but cannot be queried. */
 import { isNamed, type LogOwner } from '../../api/logs/log-filter.ts';
 import type { LogSearch, MissingLogs } from '../../api/logs/log-search.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
@@ -9,10 +9,10 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { awayCells } from '../away-cells.ts';
 
 export interface CellsToAsk {
-  /** `present`: the instances and attempts of the search that records name there now. */
+  /** `present` lists the matching instances and task attempts currently assigned to the cell. */
   readonly asked: readonly { readonly cellId: CellId; readonly present: string[] }[];
   readonly missing: readonly MissingLogs[];
-  /** False when the records show that nothing of the search ran there. Its silence is then not worth a word. */
+  /** False if the records show that nothing matching ran on the cell, so its failure need not be reported. */
   mayHaveLines(cellId: CellId): boolean;
 }
 
@@ -37,7 +37,7 @@ export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
   }
   const away = awayCells(state);
   for (const { cellId, lostAt } of away) {
-    // A host that is only cut off still runs its containers.
+    // A partitioned host still runs its containers.
     const wasSilent = from !== undefined && from > lostAt && !present.has(cellId) && query.cell !== cellId;
     if (!isWanted(cellId) || wasSilent || !mayHaveLines(cellId)) continue;
     const end = present.has(cellId) || (from ?? 0) > lostAt ? to : Math.min(to ?? lostAt, lostAt);
@@ -45,7 +45,7 @@ export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
   }
   for (const [cellId, lastAt] of absentInEvents(state)) {
     if (!isWanted(cellId) || !mayHaveLines(cellId) || away.some((cell) => cell.cellId === cellId)) continue;
-    // The brain has not noted its loss yet.
+    // The brain has not marked the cell as lost yet.
     if (state.roster?.value.cells[cellId]) missing.push({ reason: 'away', cellId, from, to, text: awayText });
     else if (lastAt >= (from ?? 0))
       missing.push({
@@ -59,7 +59,7 @@ export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
   return { asked, missing, mayHaveLines };
 }
 
-/** The cells that events name and that are not present, each with the time of its last event. */
+/** Returns the absent cells that appear in events, each with the time of its last event. */
 function absentInEvents(state: ClusterState): Map<CellId, number> {
   const absent = new Map<CellId, number>();
   for (const { cellId, at } of state.events.values())
@@ -67,7 +67,7 @@ function absentInEvents(state: ClusterState): Map<CellId, number> {
   return absent;
 }
 
-/** What is gone may have belonged to any application. */
+/** A deleted workload could have belonged to any application. */
 function isAbout(state: ClusterState, query: LogSearch, owner: LogOwner): boolean {
   if (!isNamed(query, owner)) return false;
   const record =
@@ -97,11 +97,11 @@ function presentOn(state: ClusterState, query: LogSearch): Map<CellId, string[]>
   return found;
 }
 
-/** Undefined: the event log has forgotten a part of the period, or the search is about everything. */
+/** Returns the cells where matching workloads ran, or undefined if the event log no longer covers the period. */
 function cellsInEvents(state: ClusterState, query: LogSearch): Set<string> | undefined {
   const [oldest] = state.events.values();
   const isFull = state.events.size >= defaults.eventsThinned;
-  // Who asks only for the last lines does not mean those from before the event log.
+  // A plain tail query is not concerned with lines older than the event log.
   const from = query.since ?? (query.tail === undefined || query.grep !== undefined ? 0 : query.until);
   if (isFull && from !== undefined && from < (oldest?.at ?? 0)) return undefined;
   const cells = new Set<string>();

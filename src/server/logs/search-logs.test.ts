@@ -1,4 +1,4 @@
-/** The search from the server to the files of the cells. */
+/** Tests log search end to end, from the server to the cells' files. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
@@ -47,7 +47,7 @@ function cluster(searchOnB: RunSearch = searchHere, records: ClusterRecords = {}
   return { a: a.store, b: b.store, clock, context, sockets, find, texts, times };
 }
 
-test('a host that was removed from the cluster is named for the time in which it ran the LRP', async () => {
+test('reports a removed host for the period in which it ran the LRP', async () => {
   const removed = { type: 'cell.forgotten', subject: 'gone', cellId: 'gone', at: 50 } as ClusterEvent;
   const { find } = cluster(searchHere, {}, [ranOn('gone'), ['removal', removed]]);
   expect((await find({ lrp: ['web'] })).missing).toMatchObject([
@@ -57,7 +57,7 @@ test('a host that was removed from the cluster is named for the time in which it
     expect((await find(query)).missing).toEqual([]);
 });
 
-describe('what is found', () => {
+describe('search results', () => {
   function filled() {
     const world = cluster();
     world.a.add(logSource({ instanceGuid: 'first', definition: 'epoch/1' }), lines(1, 2, 5));
@@ -101,7 +101,7 @@ describe('what is found', () => {
     ]);
   });
 
-  test('a tail reaches through many blocks', async () => {
+  test('a tail spans many blocks', async () => {
     const { a, b, times } = cluster();
     for (let at = 1; at < 4_000; at += 400) {
       a.add(logSource({ instanceGuid: 'odd' }), lines(...range(400, at).filter((n) => n % 2 === 1)));
@@ -110,7 +110,7 @@ describe('what is found', () => {
     expect(await times({ tail: 1_001 })).toEqual(range(1_001, 3_000));
   });
 
-  test('an expression finds a line in any of many blocks, and every damaged one', async () => {
+  test('a pattern finds a line in any block, and damaged blocks are always reported', async () => {
     const { a, times } = cluster();
     for (const at of range(70)) a.add(logSource(), lines(at));
     for (const at of [1, 15, 16, 17, 70]) expect(await times({ grep: `line ${at}$` })).toEqual([at]);
@@ -119,7 +119,7 @@ describe('what is found', () => {
     expect(await times({ grep: 'absent' })).toEqual([40]);
   });
 
-  test('a process of its own finds the same, also a line of 3 MB and bytes that are no text', async () => {
+  test('a search subprocess handles a 3 MB line and non-text bytes', async () => {
     const { b, find } = cluster(searchInProcess);
     const part = 'ä'.repeat(30_000);
     const long = range(50).map(() => ({ ...logLine(1, part), goesOn: true }));
@@ -132,7 +132,7 @@ describe('what is found', () => {
   });
 
   test.each(['(a+)+$', `${'(a|a)'.repeat(40)}$`])(
-    '%s ends on a line that is made against it',
+    '%s terminates on input crafted to cause backtracking',
     async (grep) => {
       const { a, times } = cluster();
       a.add(logSource(), [logLine(1, `${'a'.repeat(2_000)}b`), logLine(2, 'a'.repeat(40))]);
@@ -141,8 +141,8 @@ describe('what is found', () => {
   );
 });
 
-describe('what is missing', () => {
-  test('gaps and dropped lines pass every expression, and do not count as lines', async () => {
+describe('missing logs', () => {
+  test('gap and drop markers match every pattern and do not count towards the tail', async () => {
     const { a, find } = cluster();
     const dropped = [3, 4].map((at) => ({ kind: 'dropped', at, text: 'dropped' }) as const);
     a.add(logSource(), [...lines(1, 2), ...dropped, gapOf('rotated', 5, 8), logLine(9, 'other')]);
@@ -154,7 +154,7 @@ describe('what is missing', () => {
     expect((await find({ since: 6, until: 7 })).lines).toMatchObject([{ stream: 'gap' }]);
   });
 
-  test('a damaged block is a gap, also for an expression', async () => {
+  test('reports a damaged block as a gap, even when filtering', async () => {
     const { a, find } = cluster();
     const folder = join(a.directory, a.add(logSource(), lines(1, 2)));
     const path = join(folder, readdirSync(folder)[0] ?? '');
@@ -162,7 +162,7 @@ describe('what is missing', () => {
     expect((await find({ grep: 'line' })).lines).toMatchObject([{ stream: 'gap', from: 1, at: 2 }]);
   });
 
-  test('the limit is named only where it cuts the answer', async () => {
+  test('mentions the retention limit only if it truncates the result', async () => {
     const { a, find } = cluster(searchHere, {}, []);
     a.delete(a.add(logSource(), lines(10, 20, 30)), 1);
     const limit = [{ reason: 'limit', cellId: 'a', name: 'web/0', to: 20 }];
@@ -172,7 +172,7 @@ describe('what is missing', () => {
     expect((await find({ tail: 2 })).missing).toEqual([]);
   });
 
-  test('a log that the limits have deleted whole is named too', async () => {
+  test('reports a log that retention deleted entirely', async () => {
     const { a, find } = cluster();
     const key = a.add(logSource(), lines(10, 20));
     await noteDeleted(a.directory, await a.list());
@@ -183,7 +183,7 @@ describe('what is missing', () => {
     expect((await find({ lrp: ['db'] })).missing).toEqual([]);
   });
 
-  test('a period from before the days that a cell keeps is named, also when it has no log of it', async () => {
+  test("reports a period older than the cell's retention, even with no log for it", async () => {
     const { b, clock, find } = cluster();
     b.keptMs = 86_400_000;
     const to = clock.now() - b.keptMs;
@@ -192,7 +192,7 @@ describe('what is missing', () => {
     expect((await find({ since: to })).missing).toEqual([]);
   });
 
-  test('a host that is away and an older cell are named if the LRP ran there', async () => {
+  test('reports offline hosts and older cells if the LRP ran there', async () => {
     const lost = { zone: '', lostAt: 50 };
     const roster = { v: 1, cells: { lost, unused: lost } } as const;
     const records = { roster, cells: [buildCell('old'), buildCell('idle')] };
@@ -204,7 +204,7 @@ describe('what is missing', () => {
     expect((await find({ lrp: ['web'], since: 60 })).missing).toMatchObject([{ reason: 'older' }]);
   });
 
-  test('a clock that was set back keeps the order of its container, and is named', async () => {
+  test("keeps a container's line order when the clock is set back, and reports the jump", async () => {
     const { a, clock, find, times } = cluster();
     const now = clock.now();
     a.add(logSource(), lines(now + 3_600_000, now - 2));
@@ -215,7 +215,7 @@ describe('what is missing', () => {
     expect((await find()).missing).toMatchObject([{ reason: 'clock', cellId: 'a' }]);
   });
 
-  test('a cell that cannot store says since when, and where a client continues', async () => {
+  test('a cell that cannot store logs reports since when, and where a client should resume', async () => {
     const actual = [buildActual({ state: 'RUNNING', cellId: 'a', instanceGuid: 'instance-1' })];
     const { a, context } = cluster(searchHere, { actual });
     a.late = [{ key: a.add(logSource(), lines(1, 7, 7)), since: 7, reason: 'the disk is full' }];
@@ -226,10 +226,10 @@ describe('what is missing', () => {
   });
 });
 
-describe('a cell that fails', () => {
+describe('a failing cell', () => {
   const never: RunSearch = (_job, options) => untilAborted(options.signal);
 
-  test('never answers: the others count', async () => {
+  test('does not block results from other cells if it never responds', async () => {
     const { a, clock, context, find } = cluster();
     const { dispatcher } = context;
     const open = dispatcher.openStream.bind(dispatcher);
@@ -244,7 +244,7 @@ describe('a cell that fails', () => {
     });
   });
 
-  test('dies in the middle: its lines are missing from there', async () => {
+  test('has its lines reported missing from the point where it disconnects', async () => {
     const world = cluster((job, options) =>
       searchHere(job, {
         ...options,
@@ -262,7 +262,7 @@ describe('a cell that fails', () => {
     });
   });
 
-  test('searches for too long, and refuses a fifth search', async () => {
+  test('times out long searches and rejects a fifth concurrent one', async () => {
     const search = vi.fn(never);
     const { b, clock, find } = cluster(search);
     b.add(logSource(), lines(1));
@@ -280,7 +280,7 @@ describe('a cell that fails', () => {
   });
 });
 
-test('a cell searches no faster than the client reads, and stops when it leaves', async () => {
+test('a cell searches no faster than the client reads, and stops when it disconnects', async () => {
   let sent = 0;
   const done = Promise.withResolvers<void>();
   const { b, context } = cluster((job, options) =>
@@ -295,7 +295,7 @@ test('a cell searches no faster than the client reads, and stops when it leaves'
   expect(sent).toBeLessThan(10);
 });
 
-test('the answer says when an older cell ignores the wish for lines around a match', async () => {
+test('the response shows when an older cell ignores the request for context lines', async () => {
   const older: RunSearch = (job, options) =>
     searchHere(job, {
       ...options,

@@ -16,8 +16,8 @@ export type SearchContext = Asking & Pick<ApiContext, 'replica'>;
 const logsInMessage = 500;
 
 /**
- * A cell is read only as fast as the caller reads. A cell that fails is a message `missing`, so this throws only the
- * reason of the signal.
+ * Reads from cells only as fast as the caller consumes. A cell failure becomes a `missing` message, so this throws only
+ * on abort.
  */
 export async function* searchLogs(
   context: SearchContext,
@@ -39,7 +39,7 @@ export async function* searchLogs(
     const hasContext = wantsContext(query) && begun.every((one) => one === undefined || one.hasContext);
     const present = begun.flatMap((one) => one?.present ?? []);
     yield { type: 'begun', present, cells: searching, ...(hasContext && { hasContext }) };
-    // Cells name all their logs before their first line.
+    // Cells list all their logs before sending any lines.
     await Promise.all(readers.map((reader) => reader.prepare()));
     const isKept = tailOf(query, found.logs);
     for (let at = 0; at < found.logs.length; at += logsInMessage)
@@ -61,13 +61,13 @@ export async function* searchLogs(
 }
 
 export interface StoredLines {
-  /** In the order of time, with the marks of gaps and of dropped lines: see `isMark` and `markText`. */
+  /** In time order, including markers for gaps and dropped lines. See `isMark` and `markText`. */
   readonly lines: readonly (Omit<FoundLine, 'log'> & { readonly log: FoundLog })[];
   /** For `missingText`. */
   readonly missing: readonly MissingLogs[];
 }
 
-/** The last lines that fit, all at once. Throws only the reason of the signal. */
+/** Collects the last matching lines. Throws only on abort. */
 export async function storedLines(
   context: SearchContext,
   query: LogSearch & { readonly tail: number },
@@ -84,7 +84,7 @@ export async function storedLines(
   return { lines, missing };
 }
 
-/** Each cell sends its own last lines. So the first ones of each group are too many. */
+/** Each cell sends its own tail, so drop the surplus from the start of each group. */
 function tailOf(query: LogSearch, logs: readonly FoundLog[]): (line: FoundLine) => boolean {
   const { tail } = query;
   if (tail === undefined) return () => true;
@@ -98,7 +98,7 @@ function tailOf(query: LogSearch, logs: readonly FoundLog[]): (line: FoundLine) 
   };
 }
 
-/** Of all cells. The id of a log is its place in `logs`. */
+/** Combined results from all cells. A log's ID is its index in `logs`. */
 interface Found {
   readonly logs: FoundLog[];
   readonly missing: MissingLogs[];
@@ -110,7 +110,7 @@ class CellReader {
   readonly #query: LogSearch;
   readonly #cells: CellsToAsk;
   readonly #found: Found;
-  /** The cell's number of a log → the number in the answer. */
+  /** Maps the cell's log IDs to those in the response. */
   readonly #ids = new Map<number, number>();
   #first: FoundLine[] | undefined;
   #lastAt: number | undefined;
@@ -129,7 +129,7 @@ class CellReader {
     this.#found = found;
   }
 
-  /** Undefined: it does not search. */
+  /** Returns undefined if the cell did not start the search. */
   async begin(): Promise<Extract<LogMessage, { type: 'begun' }> | undefined> {
     const message = await this.#next();
     return message?.type === 'begun' ? message : undefined;
@@ -146,7 +146,7 @@ class CellReader {
     }
   }
 
-  /** Undefined at the end. A cell speaks only for itself, so the server sets its name. */
+  /** Returns undefined at the end. The server sets `cellId` itself, so a cell cannot impersonate another. */
   async #lines(takesLogs: boolean): Promise<FoundLine[] | undefined> {
     const cellId = this.#cellId;
     const { logs, missing } = this.#found;

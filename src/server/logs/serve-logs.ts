@@ -1,4 +1,4 @@
-/** The WebSocket on which a client gets the answer to a search of logs, one message of JSON after another. */
+/** The WebSocket that streams log search results as JSON messages. */
 import { logQuerySchema } from '../../api/logs/log-search.ts';
 import { validate } from '../../api/validation.ts';
 import type { Socket } from '../../base/socket.ts';

@@ -1,4 +1,4 @@
-/** The part of a join that gives a host its place in the mesh. */
+/** Adds a joining host to the mesh. */
 
 import type { JoinRequest } from '../../api/auth/auth-shapes.ts';
 import { admitToMesh, noMesh } from '../../api/mesh/mesh-joining.ts';
@@ -9,10 +9,13 @@ import type { ApiContext } from '../context.ts';
 import type { Unique } from '../write.ts';
 import { meshHostsOf } from './reports.ts';
 
-/** Whoever takes a key, an address or an endpoint writes it. */
+/** Serializes all writes that claim a key, address or endpoint. */
 export const meshTurn: Unique = { unique: 'mesh' };
 
-/** The record of the host, by this server's copy. Undefined: the cluster has no mesh. Throws the refusal. */
+/**
+ * Builds the host's mesh record from the replica. Returns undefined if the cluster has no mesh, and throws if the host
+ * is rejected.
+ */
 export function placeInMesh(
   { mesh, replica, server }: ApiContext,
   { name, mesh: wish }: Pick<JoinRequest, 'name' | 'mesh'>,
@@ -31,7 +34,7 @@ export function placeInMesh(
       },
     );
   }
-  // The founder writes its record a moment after its start. Until then, its address looks free.
+  // The first server writes its record shortly after it starts. Until then, its address looks free.
   if (!replica.state.meshHosts.has(server as CellId))
     throw new SkepError('Unavailable', `server ${server} has not registered in the mesh yet`);
   return admitToMesh(name, wish, mesh.range, meshHostsOf(replica.state));

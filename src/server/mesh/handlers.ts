@@ -1,4 +1,4 @@
-/** The routes of the mesh. A host is known by its certificate, so it can change nothing but its own record. */
+/** Mesh API handlers. Hosts are identified by certificate, so each can change only its own record. */
 import { checkClaim, noMesh } from '../../api/mesh/mesh-joining.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { remainingAccess } from '../../model/auth.ts';
@@ -27,7 +27,7 @@ const listMeshHosts: Handler<'listMeshHosts'> = async (context, _input, call) =>
 const syncMesh: Handler<'syncMesh'> = async (context, { body }, call) =>
   await deskOf(context).sync(hostOf(call), body, call.signal);
 
-/** It also makes the record: for the founder, and for a host that has joined after the backup that was restored. */
+/** Also creates a missing record, for the first server or a host that joined after the restored backup was taken. */
 const setMeshHost: Handler<'setMeshHost'> = async (context, { body }, call) => {
   const { range } = deskOf(context);
   const name = hostOf(call);

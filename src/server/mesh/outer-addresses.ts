@@ -1,10 +1,10 @@
-/** Where people outside the mesh reach hosts and servers. */
+/** Addresses for reaching hosts and servers from outside the mesh. */
 import { outerOf, splitPort, withPort } from '../../model/address.ts';
 import type { ServerRecord } from '../../model/cell.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
-/** The API at the address of the host's endpoint. Undefined: it is behind NAT, or there is no mesh. */
+/** The API address at the host's endpoint. Undefined if the host is behind NAT or there is no mesh. */
 export function outerApiOf(
   { meshHosts }: ClusterState,
   { server, apiAddress }: Pick<ServerRecord, 'server' | 'apiAddress'>,
@@ -14,7 +14,7 @@ export function outerApiOf(
   return host === undefined || port === undefined ? undefined : withPort(host, port);
 }
 
-/** For contexts and joins. Servers behind NAT come last, at their address in their own network. */
+/** Server addresses for contexts and joins. Servers behind NAT come last, with their local addresses. */
 export function outerServers(state: ClusterState): string[] {
   const servers = [...state.servers.values()].map(({ value }) => value);
   if (state.meshHosts.size === 0) return servers.map(({ apiAddress }) => apiAddress).sort();

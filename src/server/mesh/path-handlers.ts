@@ -1,4 +1,4 @@
-/** What a server says about the paths of the mesh, from its records and the reports of the hosts. */
+/** Reports mesh path status, based on the records and the hosts' reports. */
 import type { TraceStep } from '../../api/networking/service-shapes.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
 import type { MeshLinks } from '../../model/quorum.ts';
@@ -23,7 +23,7 @@ export const trulyUnreached = (
   unreached: Unreached = new Map(),
 ): Unreached => (unreached.size === 0 ? unreached : withoutCutOffAskers(mapOf(state, mesh), unreached));
 
-/** From hosts that are present. A lost one begins no connections. */
+/** Includes only paths from present hosts, since a lost host opens no connections. */
 export function meshSteps(
   { mesh, replica: { state } }: ApiContext,
   instances: readonly { readonly cell: string; readonly ready: boolean }[],

@@ -1,6 +1,6 @@
 /**
- * Keeps the reports of the mesh's hosts, and passes on to each host what it needs. All of it is in memory and in this
- * server's copy of the state, so hosts find new paths without a majority too.
+ * Stores the mesh hosts' reports and gives each host what it needs. Uses only memory and the replica, so hosts can find
+ * new paths without quorum.
  */
 import { createHash } from 'node:crypto';
 import { type MeshList, type PeerView, syncHoldMs } from '../../api/mesh/mesh-list.ts';
@@ -29,11 +29,11 @@ interface SyncAnswer {
   readonly news?: { readonly list: MeshList; readonly sights: PeerView[] };
 }
 
-/** The part of a report that others act on. Round trips change all the time. */
+/** The parts of a report that other hosts act on. Excludes round-trip times, which change constantly. */
 const gistOf = ({ peers, local }: MeshReport): string =>
   JSON.stringify([local, peers.map(({ peer, direct, via, endpoint }) => [peer, direct, via, endpoint])]);
 
-/** Reports grow old without an event, so the sights are worked out again after this time. */
+/** Reports expire without an event, so peer views are recomputed after this time. */
 const sightsKeptMs = 1_000;
 
 export class MeshReports {
@@ -41,7 +41,7 @@ export class MeshReports {
   readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #heard = new Map<string, { readonly report: MeshReport; readonly at: number }>();
-  /** One open question for each host. */
+  /** At most one pending request per host. */
   readonly #waiting = new Map<string, { end(): void }>();
   #sights: { readonly of: (asker: string) => PeerView[]; readonly at: number } | undefined;
 

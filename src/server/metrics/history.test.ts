@@ -1,4 +1,4 @@
-/** What a server makes of the answers of cells. */
+/** Tests how a server merges metric history from its cells. */
 import { expect, test } from 'vitest';
 import { buildCell, buildDesired, buildState } from '../../../test/kit/builders.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
@@ -51,7 +51,7 @@ async function ask(
   return { ...history, asked };
 }
 
-test('an instance that moved is one series, and each cell counts for its minutes', async () => {
+test('merges a moved instance into one series, weighted by its minutes on each cell', async () => {
   const { series } = await ask(
     {
       a: has('web/0', { at: minute(0), minutes: 30, cpuPercent: 10, memoryBytes: 60, memoryLimitBytes: 64 }),
@@ -75,7 +75,7 @@ test('the requests of all edge hosts add up', async () => {
   expect(series[0]?.points).toMatchObject([{ at, requests: 100, errors: 3, latencyMs: 20 }]);
 });
 
-test('the answer names each cell that is away, older, silent, wrong in time or has a gap', async () => {
+test('reports cells that are offline, outdated, unresponsive, clock-skewed or missing data', async () => {
   const roster = {
     value: { v: 1, cells: { gone: { zone: 'z', lostAt: minute(5) } } },
   } as unknown as ClusterState['roster'];
@@ -106,7 +106,7 @@ test('the answer names each cell that is away, older, silent, wrong in time or h
   ]);
 });
 
-test('only the named host is asked, and wrong questions are refused', async () => {
+test('queries only the named host and rejects invalid queries', async () => {
   const answers = { a: has('a'), b: has('b') };
   expect((await ask(answers, { kind: 'host', name: 'b' })).asked.map(([cell]) => cell)).toEqual(['b']);
   await expect(ask(answers, { kind: 'host', name: 'c' })).rejects.toThrow('host "c" not found');
@@ -115,7 +115,7 @@ test('only the named host is asked, and wrong questions are refused', async () =
   await expect(ask(answers, { until: hourAgo - 1 })).rejects.toThrow('since is after until');
 });
 
-test('a period up to now has steps that keep their places', async () => {
+test('aligns the steps of a period that ends now', async () => {
   const { since, until, stepMs } = await ask({}, { since: undefined, minutes: 1_440, points: 72 });
   expect([stepMs, until, until - since]).toEqual([20 * minuteMs, minute(80), 1_440 * minuteMs]);
 });
@@ -144,7 +144,7 @@ test('updates, crashes and lost hosts of the LRP are marked, and those of others
   ]);
 });
 
-test('a host that was lost in the period is named, also after its return', async () => {
+test('reports a host that was lost during the period, even after it returns', async () => {
   const event = (type: ClusterEvent['type'], at: number) =>
     [`${at}`, { v: 1, type, at: minute(at), subject: 'a', message: '' }] as [string, ClusterEvent];
   const events = new Map([event('cell.lost', 10), event('cell.joined', 12)]);
@@ -154,7 +154,7 @@ test('a host that was lost in the period is named, also after its return', async
   expect(await missingAt(12)).toEqual([]);
 });
 
-test('a late report of a crash is no second mark, and a loss before the first row is none', async () => {
+test('marks a late-reported crash once, and ignores a host loss before the first data point', async () => {
   const event = (type: ClusterEvent['type'], at: number, subject: string, cause?: ClusterEvent['cause']) =>
     [`${at} ${type}`, { v: 1, type, at: minute(at), subject, message: '', cause }] as [string, ClusterEvent];
   const events = new Map([
@@ -167,7 +167,7 @@ test('a late report of a crash is no second mark, and a loss before the first ro
   expect(marks).toMatchObject([{ at: minute(5), kind: 'crash' }]);
 });
 
-test('an empty answer names a host that was forgotten since', async () => {
+test('an empty result mentions a host that has since been forgotten', async () => {
   const forgotten: ClusterEvent = { v: 1, type: 'cell.forgotten', at: minute(50), subject: 'b', message: '' };
   const { missing } = await ask({}, { name: 'web' }, { events: new Map([['1', forgotten]]) });
   expect(missing).toMatchObject([{ cell: 'b', code: 'lost' }]);

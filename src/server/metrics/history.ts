@@ -1,4 +1,4 @@
-/** Asks the cells for the metrics of a period, and joins what they know about each series. */
+/** Queries cells for a period's metrics and merges them by series. */
 import {
   type CellHistory,
   type HistoryAsk,
@@ -24,9 +24,9 @@ import { parseRouteName } from '../routes/name.ts';
 import { kindOf } from '../timeline/core/context.ts';
 import { marksOf } from './marks.ts';
 
-/** All cells together send at most so many points, unless each sends only one series. */
+/** Total point budget across all cells. Each cell may still send at least one series. */
 const pointsOfAll = 100_000;
-/** A smaller difference of clocks moves a row by a minute at most. */
+/** Less clock skew than this shifts a row by at most a minute. */
 const skewMaxMs = minuteMs;
 
 type Query = Pick<HistoryQuery, 'kind'> & Partial<HistoryQuery>;
@@ -83,7 +83,7 @@ export async function metricHistory(
   return { ...period, series, more, missing, marks: marksOf(state, query, period, series) };
 }
 
-/** Whole minutes. Without `since` the steps keep their places while time passes, so that a chart does not flicker. */
+/** Rounds to whole minutes. Without `since`, steps are aligned so that a refreshing chart does not flicker. */
 function periodOf({ since, until, minutes = 60, points = 60, stepMinutes }: Query, now: Millis): Period {
   const up = (at: number, stepMs: number): number => Math.ceil(at / stepMs) * stepMs;
   const stepOf = (spanMs: number): number =>
@@ -112,7 +112,7 @@ function periodOf({ since, until, minutes = 60, points = 60, stepMinutes }: Quer
 const deadlineOf = ({ since, until, name }: HistoryAsk): number =>
   name === undefined && until - since > 1_440 * minuteMs ? 25_000 : 4_000;
 
-/** No record says where an instance or a volume has been, or which hosts were edge hosts. So all cells are asked. */
+/** Queries all cells, because no record tracks where an instance or volume has been, or which hosts were edge hosts. */
 function cellsOf(state: ClusterState, { kind, name, cell }: Query): { present: CellId[]; away: Missing[] } {
   const only = cell ?? (kind === 'host' ? name : undefined);
   const isMeant = (cellId: CellId): boolean => only === undefined || cellId === only;
@@ -128,7 +128,7 @@ function cellsOf(state: ClusterState, { kind, name, cell }: Query): { present: C
   return { present, away };
 }
 
-/** The last times when one of these cells was lost, and came back. A power cut takes the minute before it too. */
+/** Returns the most recent outages of these cells. A power cut also loses the preceding minute of metrics. */
 function lossesIn({ events }: ClusterState, cells: readonly CellId[], { since, until }: Period): Missing[] {
   const lostAt = new Map<string, Millis>();
   const losses: Missing[] = [];
@@ -193,7 +193,7 @@ const getMetricHistory: Handler<'getMetricHistory'> = async (context, { query },
   const ask = (change: Partial<Query>) => metricHistory(context, state, { ...query, ...change }, signal);
   const found = await ask({ name });
   if (query.kind !== 'instance' || name === undefined || found.series.length > 0) return found;
-  // People type the same names as for `skep why --at`.
+  // Accept the same names as `skep why --at`.
   const kind = kindOf(state, name.replace(/[/:].*|-\*$/, ''));
   if (kind === 'cell') return { ...(await ask({ kind: 'host' })), isHost: true };
   if (kind === 'schedule') return await ask({ name: name.replace(/(-\*)?$/, '-*') });

@@ -32,7 +32,7 @@ test('an LRP has one series of each metric, whatever its number of instances', a
   ]);
 });
 
-test('of a large fleet, 1,000 LRPs have series, and the others are counted', async () => {
+test('exports series for at most 1,000 LRPs and counts the rest', async () => {
   const desired = Array.from({ length: 1_007 }, (_, at) => buildDesired({ guid: `lrp-${at}` }));
   const lines = await linesOf(buildState({ desired }));
   expect([lines.length, lines.at(-1)]).toEqual([2_001, 'skep_lrps_omitted 7']);

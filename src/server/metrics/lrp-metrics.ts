@@ -1,13 +1,13 @@
-/** The series of LRPs for Prometheus. No series names an instance, so their number does not grow with scaling. */
+/** Per-LRP Prometheus metrics. There are no instance labels, so cardinality does not grow with scaling. */
 import type { ContainerMetrics } from '../../api/cells/usage-shapes.ts';
 import type { Metrics } from '../../base/core/metrics.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { ApiContext } from '../context.ts';
 
-/** The first ones by name, so that a series stays from one scrape to the next. */
+/** LRPs are chosen in name order, so series are stable between scrapes. */
 export const lrpsMax = 1_000;
-/** The metrics of one scrape share one look at the state. */
+/** Cache lifetime, so that all metrics in a scrape share one read of the state. */
 const sharedMs = 500;
 
 interface LrpNow {

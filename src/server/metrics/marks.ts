@@ -1,4 +1,4 @@
-/** The updates, crashes and lost hosts that belong into a chart. */
+/** Chart markers for updates, crashes and lost hosts. */
 import type { HistoryQuery, Mark, Series } from '../../api/metrics/history-shapes.ts';
 import type { Period } from '../../api/metrics/points.ts';
 import { isAbout } from '../../model/event.ts';
@@ -40,7 +40,7 @@ export function marksOf(
       kind === 'host' ? name : undefined,
     ),
   ];
-  // Of each kind, the last one in a step stays.
+  // Keep the last marker of each kind per step.
   const byStep = new Map<string, Mark>();
   for (const mark of all.filter(({ at }) => at >= since && at < until))
     byStep.set(`${mark.kind} ${Math.floor((mark.at - since) / stepMs)}`, mark);
@@ -57,7 +57,7 @@ function updatesOf(state: ClusterState, guid: ProcessGuid): Mark[] {
     ]);
 }
 
-/** A host that is still away has sent no rows. The events of its instances name it. */
+/** A host that is still offline has sent no rows, so it is identified from its instances' events. */
 function fromEvents(
   { events }: ClusterState,
   subjects: readonly string[],

@@ -1,4 +1,4 @@
-/** Looks at the names and ports that an LRP is to have, before anything is written. */
+/** Validates an LRP's names and ports before anything is written. */
 
 import { dnsLimits, isInDns } from '../../api/volumes/name-clashes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -14,8 +14,8 @@ export const noAddresses =
   'service networking is not available on any host, so service names, exposed ports and published ports do not work. It requires Docker and an IPv4 address other than 127.0.0.1. For details, log in to a host and run: skep doctor';
 
 /**
- * Throws what speaks against them. Hosts are asked about new ports only.
- * @param before the LRP so far
+ * Throws if a name or port is not allowed. Only new ports are checked on the hosts.
+ * @param before the current LRP
  */
 export async function admitService(
   context: ApiContext,
@@ -23,7 +23,7 @@ export async function admitService(
   before: Reached | undefined,
   signal: AbortSignal,
 ): Promise<{ notes?: string[] }> {
-  // Diego's clients have long names, and reach such an LRP at the ports of its hosts.
+  // Only a note: Diego clients use long names and reach those LRPs through host ports.
   const isNameless = hasPorts(lrp) && !serviceNames(lrp).some((name) => isInDns(name, lrp));
   const ofName = isNameless ? [`${lrp.guid} has no DNS name: ${dnsLimits}`] : [];
   if ((lrp.service ?? lrp.expose ?? lrp.networks) === undefined && lrp.fixedPorts.length === 0)
@@ -35,7 +35,7 @@ export async function admitService(
     ({ hostPort, protocol }) => !known.includes(`${hostPort}/${protocol}`),
   );
   const cells = [...state.cells.values()].map(({ value }) => value);
-  // Other hosts cannot tell who listens there, and their published ports do not answer.
+  // Hosts without service addresses cannot report listeners or serve published ports.
   const routing = cells.filter(({ knows }) => knows?.includes(serviceAddresses) === true);
   const isReached = (lrp.service ?? lrp.expose ?? lrp.networks) !== undefined;
   if (isReached && cells.length > 0 && routing.length === 0) return { notes: [noAddresses] };
@@ -50,7 +50,7 @@ export async function admitService(
   return notes.length === 0 ? {} : { notes };
 }
 
-/** Another program has its port on one host, but Swarm may put a service on any of its hosts. */
+/** An ordinary process occupies a port on only one host, but Swarm may use it on any of its hosts. */
 export function refuseSwarmPorts(
   context: ApiContext,
   fixedPorts: Reached['fixedPorts'],

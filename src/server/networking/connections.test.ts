@@ -24,7 +24,7 @@ const counts: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   b: { 'db-2': 4 },
 };
 
-test('sums the connections of ready instances, and leaves out what a cell does not tell in time', async () => {
+test('sums the connections of ready instances, and omits the count if a cell times out', async () => {
   const clock = virtualClock();
   const asked: string[] = [];
   const dispatcher = {

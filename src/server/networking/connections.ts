@@ -1,4 +1,4 @@
-/** Asks cells about services: their open connections, and where they listen. Cells look only when somebody asks. */
+/** Queries cells on demand for a service's open connections and listening ports. */
 
 import type { ServiceView } from '../../api/networking/service-shapes.ts';
 import { serviceAddresses } from '../../model/cell.ts';
@@ -8,8 +8,8 @@ import { type Asking, askCells, toEach } from '../ask-cell.ts';
 const deadlineMs = 2_000;
 
 /**
- * Asks the cells of all ready instances. A service has no count if one of its cells does not tell.
- * Throws the reason of the signal.
+ * Queries the cells of all ready instances. A service gets no count if any of its cells does not respond. Throws on
+ * abort.
  */
 export async function withConnections(
   asking: Asking,
@@ -30,10 +30,10 @@ export async function withConnections(
   });
 }
 
-/** Instances of one LRP nearly always listen alike, so the first few tell enough. */
+/** An LRP's instances nearly always listen on the same ports, so a sample is enough. */
 const listeningMax = 16;
 
-/** Where the ready instances listen, by instance guid. It lacks those whose cells do not tell. */
+/** Returns the ready instances' listening addresses by instance guid, omitting those whose cells do not report them. */
 export async function listeningOf(
   asking: Asking,
   service: ServiceView,

@@ -1,4 +1,4 @@
-/** Lists services, and follows a connection to one. */
+/** Lists services and traces connections to them. */
 
 import type { ServiceView, TraceStep } from '../../api/networking/service-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -17,7 +17,7 @@ import { listedHead, listedInstance } from './core/listed-service.ts';
 import { findService, instanceSteps, parseDialled, traceService } from './core/service-trace.ts';
 import { serviceLacks } from './service-lacks.ts';
 
-/** Undefined: the LRP has no address. */
+/** Returns undefined if the LRP has no address. */
 function viewOf(state: ClusterState, lrp: DesiredLrp): ServiceView | undefined {
   const service = state.services.get(lrp.guid)?.value;
   if (service === undefined) return undefined;

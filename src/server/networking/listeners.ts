@@ -1,4 +1,4 @@
-/** Asks all cells whether a port that is to be published is free on their hosts. */
+/** Checks that ports are free on every host before they are published. */
 
 import type { WantedPort } from '../../api/networking/listener-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -18,8 +18,8 @@ interface Listener {
 }
 
 /**
- * Throws `ResourceExists` when a program listens on one of the ports. Returns a sentence about the cells that did not
- * answer: they are no reason to refuse, because each host says later when it cannot have a port.
+ * Throws `ResourceExists` if a process listens on one of the ports. Unresponsive cells only produce a note, because
+ * each host reports a port conflict later anyway.
  */
 export async function refuseListeners(
   asking: Asking,

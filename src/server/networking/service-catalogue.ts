@@ -1,6 +1,6 @@
 /**
- * All services as cells know them. It makes again only what was touched, because an LRP may have thousands of instances,
- * and a cluster thousands of LRPs.
+ * The service list as cells see it. Updated incrementally, because an LRP may have thousands of instances and a cluster
+ * thousands of LRPs.
  */
 
 import { silentCells } from '../../api/networking/neighbours.ts';
@@ -18,13 +18,13 @@ import { portAliasesOf } from './core/client-ports.ts';
 import type { ListDifference } from './core/list-parts.ts';
 import { listedHead, listedInstance, type ServiceHead } from './core/listed-service.ts';
 
-/** This takes about a millisecond. */
+/** Sized so that a step takes about a millisecond. */
 const indexesPerStep = 100;
 const slots = ['ordinary', 'suspect', 'evacuating'] as const;
 
 interface Entry {
   head: ServiceHead;
-  /** By index, which may have an old and a new instance. */
+  /** Keyed by index. An index may have both an old and a new instance. */
   readonly instances: Map<number, readonly ListedInstance[]>;
 }
 
@@ -37,7 +37,7 @@ interface Host {
 type ServiceDifference = Pick<ListDifference, 'services' | 'changes' | 'gone'>;
 
 export class ServiceCatalogue {
-  /** The cells that the list marks as silent. */
+  /** The cells that the list marks as unresponsive. */
   silent: ReadonlySet<CellId> = new Set();
   readonly #entries = new Map<ProcessGuid, Entry>();
   readonly #hosts = new Map<CellId, Host>();
@@ -55,7 +55,7 @@ export class ServiceCatalogue {
     return this.#cells;
   }
 
-  /** All services, in short steps. */
+  /** Returns all services, yielding periodically. */
   *services(): Generator<void, ListedService[]> {
     const all: ListedService[] = [];
     let size = 0;
@@ -70,9 +70,9 @@ export class ServiceCatalogue {
   }
 
   /**
-   * Makes these services again, in short steps. What changes between two steps must be touched once more.
+   * Rebuilds the touched services, yielding periodically. Anything that changes between steps must be touched again.
    *
-   * @param touched the changed indexes of each LRP. -1: all, and the LRP itself
+   * @param touched each LRP's changed indexes, where -1 means the LRP and all its instances
    */
   *update(
     state: ClusterState,
@@ -112,7 +112,7 @@ export class ServiceCatalogue {
     return difference;
   }
 
-  /** @param service undefined: it is gone, and all of its instances with it */
+  /** @param service undefined if the service was deleted, which removes all its instances */
   *#updateInstances(
     state: ClusterState,
     guid: ProcessGuid,
@@ -128,7 +128,7 @@ export class ServiceCatalogue {
       const before = listed.get(index) ?? [];
       if (service !== undefined && isUnreadable(state, guid, index)) continue;
       const after = service === undefined ? [] : this.#instancesAt(state, service, index);
-      // In this order, because a host without instances is forgotten.
+      // Increment first, because a host is dropped when its count reaches zero.
       for (const one of after) this.#count(one, 1);
       for (const one of before) this.#count(one, -1);
       change.instances.push(...after.filter((one) => !isSame(one, sameIn(before, one))));
@@ -163,9 +163,9 @@ export class ServiceCatalogue {
   }
 
   /**
-   * Compares the cells with those of the last call.
+   * Returns the changes to the cell list since the last call.
    *
-   * @param said for each cell that speaks: which neighbours do not answer it
+   * @param said the unreachable neighbours that each cell reports
    */
   updateCells(
     state: ClusterState,
@@ -179,7 +179,8 @@ export class ServiceCatalogue {
       if (!state.cells.has(cell)) listed.push({ cell, address, lost: true });
     }
     const before = this.#cells;
-    // Hosts take connections only from listed ones, and a host without its agent still passes on its clients.
+    // Keep these listed: hosts accept connections only from listed hosts, and one whose agent is down still forwards
+    // traffic.
     const idle = [...before.values()].filter(
       ({ cell }) => !state.cells.has(cell) && !this.#hosts.has(cell) && isExpectedBack(state, cell),
     );
@@ -199,7 +200,7 @@ export class ServiceCatalogue {
   }
 }
 
-/** Nobody has forgotten the cell, drained it, or revoked its certificate. */
+/** True unless the cell was forgotten or drained, or its certificate was revoked. */
 const isExpectedBack = ({ roster, cellSpecs, revoked }: ClusterState, cell: CellId): boolean =>
   Object.hasOwn(roster?.value.cells ?? {}, cell) &&
   cellSpecs.get(cell)?.value.drain === undefined &&
@@ -214,7 +215,7 @@ const isSame = (a: ListedInstance, b: ListedInstance | undefined): boolean =>
 const isSameCell = (a: ListedCell, b: ListedCell | undefined): boolean =>
   a.address === b?.address && a.silent === b.silent && a.lost === b.lost;
 
-/** Nobody takes a record that cannot be read for deleted. */
+/** An unreadable record must not be treated as deleted. */
 function isUnreadable({ corrupt }: ClusterState, guid: ProcessGuid, index?: number): boolean {
   if (corrupt.size === 0) return false;
   const keys =

@@ -53,7 +53,7 @@ function startFeed(replica: StateReplica): ServiceFeed {
   return feed;
 }
 
-/** A cell that reads at once what the server sends, unless it is held. */
+/** A fake cell that reads messages immediately, unless `hold` was called. */
 function follow(feed: ServiceFeed, name = 'a', lists = new ServiceLists()) {
   const texts: string[] = [];
   let gate: PromiseWithResolvers<void> | undefined;
@@ -81,7 +81,7 @@ function follow(feed: ServiceFeed, name = 'a', lists = new ServiceLists()) {
 
 const parsed = (text: string | undefined) => JSON.parse(text ?? '{}') as ServicesMessage;
 
-test('a cell gets the whole list, and then only the instance that changes; all cells get the same text', async () => {
+test('sends the full list, then only changed instances, with identical messages for all cells', async () => {
   const replica = stateReplica({ cells: ['cell-1'] });
   replica.write({
     ...lrp('db'),
@@ -115,7 +115,7 @@ test('a cell gets the whole list, and then only the instance that changes; all c
   expect(two.texts).toEqual(one.texts);
 });
 
-test('LRPs without an address cost no message, and the list equals the newest state all the same', async () => {
+test('LRPs without an address cause no messages, but still advance the covered revision', async () => {
   const replica = stateReplica({ cells: ['cell-1'] });
   const feed = startFeed(replica);
   const cell = follow(feed);
@@ -128,7 +128,7 @@ test('LRPs without an address cost no message, and the list equals the newest st
   expect(feed.follows).toBe(replica.state.revision);
 });
 
-test('while a change is not sent yet, the list equals the state before it', async () => {
+test('the covered revision stays behind a change until it is sent', async () => {
   const replica = stateReplica({ cells: ['cell-1'] });
   replica.write({ ...lrp('db'), ...address('db') });
   const feed = startFeed(replica);
@@ -143,7 +143,7 @@ test('while a change is not sent yet, the list equals the state before it', asyn
   expect(feed.follows).toBe(5);
 });
 
-test('changes that come close together gather', async () => {
+test('batches changes that arrive close together', async () => {
   const replica = stateReplica({ cells: ['cell-1'] });
   replica.write({ ...lrp('db'), ...address('db') });
   const feed = startFeed(replica);
@@ -158,7 +158,7 @@ test('changes that come close together gather', async () => {
   expect(cell.lists.current?.services.get(guidOf('db'))?.instances).toHaveLength(20);
 });
 
-test('a cell that is too slow gets the whole list again, and no queue grows', async () => {
+test('resends the full list to a slow cell instead of queuing changes', async () => {
   const replica = stateReplica({ cells: ['cell-1'] });
   replica.write({ ...lrp('db'), ...address('db') });
   const feed = startFeed(replica);
@@ -178,7 +178,7 @@ test('a cell that is too slow gets the whole list again, and no queue grows', as
   expect(slow.lists.current).toEqual(fast.lists.current);
 });
 
-test('a lost cell stays listed while its instances may run; what cannot be read stays as it was', async () => {
+test('keeps a lost cell listed while its instances may be running, and leaves unreadable entries unchanged', async () => {
   const replica = stateReplica({ cells: ['cell-1', buildCell('cell-2', { address: '10.0.0.2' })] });
   replica.write({ ...lrp('db'), ...address('db'), ...instance('db', 0) });
   const feed = startFeed(replica);
@@ -213,7 +213,7 @@ test.each<[string, (replica: StateReplica, feed: ServiceFeed) => unknown]>([
     'revoked',
     (replica) => replica.write({ [revokedKey('1')]: { v: 1, serial: '1', name: stalls, at: 1, by: 'ann' } }),
   ],
-])('a host without agent and instances may pass on its visitors until it is %s', async (_how, end) => {
+])('a host with no agent or instances may forward traffic until it is %s', async (_how, end) => {
   const replica = stateReplica({ cells: [stays, buildCell(stalls, { address: '10.0.0.2' })] });
   replica.write(roster(stays, stalls));
   const feed = startFeed(replica);
@@ -229,7 +229,7 @@ test.each<[string, (replica: StateReplica, feed: ServiceFeed) => unknown]>([
   expect([...(lists.current?.cells.keys() ?? [])]).toEqual([stays]);
 });
 
-test('when a difference cannot be made, cells get the whole list, and nothing is lost', async () => {
+test('falls back to the full list without losing changes when computing a diff fails', async () => {
   const replica = stateReplica({ cells: ['cell-1'] });
   replica.write({ ...lrp('a'), ...address('a'), ...lrp('b'), ...address('b') });
   const feed = startFeed(replica);
@@ -250,7 +250,7 @@ test('when a difference cannot be made, cells get the whole list, and nothing is
   expect([counts, feed.follows]).toEqual([[1, 1], 3]);
 });
 
-test('a connection that ends leaves nobody waiting, and one that fails says so', async () => {
+test('follow resolves when the connection closes and rejects when a send fails', async () => {
   const feed = startFeed(stateReplica({ cells: ['cell-1'] }));
   const cell = follow(feed);
   await clock.advance(100);
@@ -282,7 +282,7 @@ const change = fc.oneof(
 );
 const history = fc.array(fc.record({ change, delays: fc.tuple(fc.nat(15), fc.nat(15)) }), { maxLength: 25 });
 
-test('a cell of two servers ends with the list that a new server would send', async () => {
+test('a cell connected to two servers converges on the list that a fresh server would send', async () => {
   await fc.assert(
     fc.asyncProperty(history, async (changes) => {
       clock = virtualClock();

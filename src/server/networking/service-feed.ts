@@ -1,6 +1,6 @@
 /**
- * Sends the list of services to cells: first all of it, then what changes. The text of a difference is made once for all
- * cells. Each cell reads at its own pace. One that is too slow gets the whole list again, so no queue grows.
+ * Sends cells the full service list, then diffs. Each diff is serialized once for all cells, which read at their own
+ * pace. A cell that falls too far behind gets the full list again, so no queue builds up.
  */
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
@@ -14,16 +14,16 @@ import type { Replica } from '../../store/replica.ts';
 import { type ListHead, listTexts } from './core/list-parts.ts';
 import { ServiceCatalogue } from './service-catalogue.ts';
 
-/** So much of what changed last is kept for cells that have not read it yet. */
+/** Size of the buffer of recent diffs, for cells that have not read them yet. */
 const keptChars = 1_000_000;
 const retryMs = 1_000;
 
-/** The whole list at some moment. The differences from `next` on complete it. */
+/** A snapshot of the full list. Diffs from `next` onwards bring it up to date. */
 interface Whole {
   readonly texts: readonly string[];
   readonly next: number;
   readonly chars: number;
-  /** How much had been sent before. */
+  /** Total characters sent before the snapshot. */
   readonly after: number;
 }
 
@@ -32,29 +32,29 @@ export interface FeedOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly signal: AbortSignal;
-  /** How long changes gather before the next difference. */
+  /** How long to batch changes before the next diff. */
   readonly gatherMs: () => number;
-  /** The list has a new revision, or equals a later state of the store. */
+  /** Called when the list changes, or is found unchanged at a later store revision. */
   readonly onChange: () => void;
 }
 
 export class ServiceFeed {
   readonly #options: FeedOptions;
   readonly #catalogue = new ServiceCatalogue();
-  /** Which neighbours do not answer, by the cell that says so. */
+  /** Unreachable neighbours, keyed by the reporting cell. */
   readonly #said = new Map<CellId, ReadonlySet<CellId>>();
-  /** It begins with the first cell that asks. Until then it costs nothing. */
+  /** The feed starts lazily, when the first cell subscribes. */
   #isOn = false;
   #isPumping = false;
   #isDirty = false;
   #touched = new Map<ProcessGuid, ReadonlySet<number>>();
-  /** The newest state of the store that was heard of. */
+  /** The latest store revision seen. */
   #seen = 0;
-  /** The last state before the oldest change that is in no message yet, while it gathers and while it is written. */
+  /** The revision before the oldest unsent change, for the batch being collected and the batch being written. */
   #gathersAfter: number | undefined;
   #writesAfter: number | undefined;
   #head: ListHead | undefined;
-  /** The newest messages, and the number of the first one. */
+  /** The most recent messages. `#first` is the sequence number of the oldest. */
   #texts: string[] = [];
   #first = 0;
   #chars = 0;
@@ -71,17 +71,17 @@ export class ServiceFeed {
     return this.#head;
   }
 
-  /** The newest revision of the store that the last message equals, because later ones concern no service. */
+  /** The latest store revision that the last message covers, including later changes that affect no service. */
   get follows(): number {
     return this.#writesAfter ?? this.#gathersAfter ?? this.#options.replica.state.revision;
   }
 
-  /** The cells whose hosts do not answer their neighbours. */
+  /** The cells whose hosts are not responding to their neighbours. */
   get silent(): ReadonlySet<CellId> {
     return this.#catalogue.silent;
   }
 
-  /** For each host that some do not reach: those that get no answer. Undefined: all hosts avoid it. */
+  /** Unreachable hosts, each with the hosts that report it, or undefined if all hosts avoid it. */
   get unreached(): ReadonlyMap<CellId, readonly CellId[] | undefined> {
     const all = new Map<CellId, CellId[] | undefined>();
     for (const [asker, cells] of this.#said)
@@ -90,7 +90,7 @@ export class ServiceFeed {
     return all;
   }
 
-  /** The store has changed. Most LRPs have no ports, and cost two look-ups. */
+  /** Handles a store change. Most LRPs have no ports and cost only two lookups. */
   hear({ all, lrps, cells, settings, revoked }: Touched, state: ClusterState): void {
     if (!this.#isOn) return;
     let isNews = all || settings || revoked || cells.size > 0;
@@ -107,17 +107,17 @@ export class ServiceFeed {
     this.#seen = state.revision;
   }
 
-  /** @param silent the neighbours that do not answer this cell. Undefined: it says nothing any more */
+  /** @param silent the neighbours that this cell cannot reach, or undefined if it has stopped reporting */
   accuse(cellId: CellId, silent: readonly CellId[] | undefined): void {
     const before = this.#said.get(cellId);
     if (silent === undefined) this.#said.delete(cellId);
     else this.#said.set(cellId, new Set(silent));
     const isSame = before !== undefined && silent !== undefined && [...before].join() === silent.join();
-    // Where nobody accuses, it does not matter who speaks.
+    // If no cell reports an unreachable neighbour, the set of reporters does not matter.
     if (!isSame && [...this.#said.values(), before].some((some) => (some?.size ?? 0) > 0)) this.#wake();
   }
 
-  /** Sends the list until the signal aborts. Throws when the cell takes no messages. */
+  /** Sends the list until the signal aborts. Throws if a send fails. */
   async follow(send: (text: string) => Promise<void>, signal: AbortSignal): Promise<void> {
     this.#start();
     let wake = (): void => undefined;
@@ -167,7 +167,7 @@ export class ServiceFeed {
     if (this.#isOn && !this.#isPumping) void this.#pump();
   }
 
-  /** The first change goes out at once. Those that come soon after it gather. */
+  /** Sends the first change immediately and batches those that follow. */
   async #pump(): Promise<void> {
     const { clock, log, signal, gatherMs } = this.#options;
     this.#isPumping = true;
@@ -187,7 +187,7 @@ export class ServiceFeed {
     this.#isPumping = false;
   }
 
-  /** The catalogue may know changes that no message has. So every cell gets the whole list. */
+  /** After a failure, the catalogue may hold changes that were never sent, so every cell gets the full list. */
   #beginAgain(): void {
     this.#touchAll(this.#options.replica.state);
     this.#isDirty = true;
@@ -238,7 +238,7 @@ export class ServiceFeed {
     for (const wake of this.#readers) wake();
   }
 
-  /** Many cells ask at once when a server starts. They get the same one, unless too much has changed since. */
+  /** Many cells subscribe at once when a server starts. They share one snapshot, unless too much has changed since. */
   async #wholeList(): Promise<Whole> {
     const before = this.#whole;
     const known = await before;
@@ -258,7 +258,7 @@ export class ServiceFeed {
     const { replica, clock, signal } = this.#options;
     const [next, after] = [this.#first + this.#texts.length, this.#sentChars];
     const head = { ...(this.#head ?? headOf(replica.state)), full: true };
-    // What changes meanwhile may be in it already. It also comes as a difference, which does no harm.
+    // Concurrent changes may appear in both the snapshot and a diff, which is harmless.
     const services = await inSlices(this.#catalogue.services(), clock, signal);
     const cells = [...this.#catalogue.cells.values()];
     const all = { services, cells, changes: [], gone: [], goneCells: [] };

@@ -1,4 +1,4 @@
-/** Where the ports and rights of services are not in force, and why. */
+/** Reports where service ports and access rules are not in effect, and why. */
 
 import type { Lack } from '../../api/status/in-force.ts';
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
@@ -45,7 +45,7 @@ export function serviceLacks(
   return [...outside, ...taken, ...behind];
 }
 
-/** For `skep status`. A host with another address reports by itself why it has no service addresses. */
+/** For `skep status`. Hosts with a non-loopback address report their own reason for lacking service addresses. */
 export function loopbackProblems({ cells, desired, edge }: ClusterState): FoundProblem[] {
   const hosts = [...cells.values()].map(({ value }) => value);
   const [first] = hosts;

@@ -22,7 +22,7 @@ export type Reached = Pick<
   'guid' | 'domain' | 'fixedPorts' | 'expose' | 'service' | 'ports' | 'networkMode' | 'networks'
 >;
 
-/** Throws when something speaks against the names or ports of an LRP. */
+/** Throws if an LRP's names or ports are invalid or already in use. */
 export function refuseReached(state: ClusterState, lrp: Reached): void {
   if ((lrp.service ?? lrp.expose) !== undefined)
     refuseOlderHosts(state, capabilities.definitions, 'service names and ports');
@@ -52,7 +52,7 @@ export function refuseReached(state: ClusterState, lrp: Reached): void {
   }
 }
 
-/** For `write`: two servers must not give these to two LRPs at the same moment. */
+/** Locks for `write`, so that two servers cannot assign the same name or port concurrently. */
 export const uniquesOf = (lrp: WithPorts): Unique[] =>
   [...portsOf(lrp).map(({ name }) => name), ...chosenNames(lrp.service)].map((unique) => ({ unique }));
 
@@ -65,7 +65,7 @@ interface HostPort {
   /** `8080/tcp`. */
   readonly name: string;
   readonly hostPort: number;
-  /** On every host. Otherwise only where an instance runs. */
+  /** True if bound on every host, rather than only where an instance runs. */
   readonly isPublished: boolean;
 }
 
@@ -154,7 +154,7 @@ function refusePorts(lrp: Reached, other: DesiredLrp): void {
   }
 }
 
-/** A name that is made from the name of an LRP counts too, because its clients would reach another service. */
+/** Also checks names derived from the other LRP's guid, since its clients would reach the wrong service. */
 function refuseNames(lrp: Reached, names: readonly string[], other: DesiredLrp): void {
   if (applicationZone(lrp.domain) !== applicationZone(other.domain)) return;
   const name = serviceNames(other).find((one) => names.includes(one));
@@ -177,7 +177,7 @@ function refuseOutsideDns(lrp: Reached, names: readonly string[]): void {
   );
 }
 
-/** An earlier release let such names in, and those LRPs must still change. */
+/** Allows existing conflicts, which an earlier release accepted, so those LRPs can still be updated. */
 function refuseSharedName(lrp: Reached, before: DesiredLrp | undefined, other: DesiredLrp): void {
   const name = sharedName(lrp, other);
   if (name === undefined || (before && needsAddress(before) && sharedName(before, other) === name)) return;

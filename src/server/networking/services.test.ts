@@ -1,4 +1,4 @@
-/** Names and published ports over HTTP: what is refused, and what the operator learns. */
+/** Tests validation and notes for names and published ports, over HTTP. */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import { buildCell, buildDesired, type ClusterRecords, clusterRecords } from '../../../test/kit/builders.ts';
@@ -26,7 +26,7 @@ afterEach(() => server.close());
 
 const seed = async (records: ClusterRecords): Promise<void> =>
   server.seed({ puts: clusterRecords(records).map(([key, value]) => ({ key, value })) });
-/** No cell is asked about an exact image. */
+/** Use a digest, so no cell is queried about the image. */
 const image = `busybox@sha256:${'a'.repeat(64)}`;
 const run = (fields: Partial<DesiredLrpInput>) =>
   server.client.call('desireLrp', { body: { guid: 'new', image, ...fields } }, limits);
@@ -34,7 +34,7 @@ const changed = (guid: string, service: DesiredLrp['service'] | null) =>
   server.client.call('updateLrp', { params: { guid: guid as ProcessGuid }, body: { service } }, limits);
 const tcp = (hostPort: number) => ({ hostPort, containerPort: 80, protocol: 'tcp' as const });
 
-/** Plays a cell: what listens there. Undefined: the cell does not answer. */
+/** Responds as a cell with its occupied ports, or closes without responding if `taken` is undefined. */
 async function answer(
   cellId: string,
   taken: ListenersAnswer['taken'] | undefined,
@@ -86,7 +86,7 @@ describe('refuses', () => {
     expect(server.replica.state.desired.has('new' as ProcessGuid)).toBe(false);
   });
 
-  test('a port that Skep chooses is free at 127.0.0.1', async () => {
+  test("a port in Skep's dynamic range can still be published on 127.0.0.1", async () => {
     await run({ service: { publish: [{ ...tcp(27_017), hostOnly: true }] } });
     expect(server.replica.state.desired.has('new' as ProcessGuid)).toBe(true);
   });
@@ -101,14 +101,14 @@ describe('refuses', () => {
       { guid: 'web' as ProcessGuid, ...inShop },
       { domain: 'web.shop', service: { name: 'tasks' } },
     ],
-  ])('the name %s that another application has', async (name, other, fields) => {
+  ])('the name %s when another application uses it', async (name, other, fields) => {
     await seed({ desired: [buildDesired(other)] });
     expect((await refusal(run(fields))).message).toContain(
       `${name}.skep.internal is already in use by ${other.guid} in`,
     );
   });
 
-  test('a chosen name that the DNS cannot hold, and says so of any other', async () => {
+  test('an explicit name that is invalid in DNS, but only warns about a derived one', async () => {
     const domain = 'a'.repeat(70);
     expect((await refusal(run({ domain, service: { name: 'db' } }))).message).toContain(
       'is not a valid DNS name',
@@ -119,9 +119,9 @@ describe('refuses', () => {
   });
 
   test.each([{ name: 'db' }, { publish: [tcp(80)] }])(
-    'all but one who ask for %j at once',
+    'all but one of the concurrent requests for %j',
     async (service) => {
-      // All have decided before the first one writes.
+      // Hold the commits until all three requests have passed validation.
       const commit = server.bbs.commit.bind(server.bbs);
       const spy = vi.spyOn(server.bbs, 'commit');
       const together = Promise.withResolvers<void>();
@@ -144,7 +144,7 @@ describe('refuses', () => {
     await run({ ports: [80] });
   });
 
-  test('a fixed port that Swarm publishes, and asks only the hosts of the Swarm', async () => {
+  test('a fixed port that Swarm publishes, checking only Swarm hosts', async () => {
     const knows = [newFields, serviceAddresses];
     await seed({ cells: [buildCell('a', { knows }), buildCell('b', { knows, swarm: { memoryMb: 0 } })] });
     const fixedPorts = [79, 80].map((port) => ({ hostPort: port, containerPort: port }));
@@ -156,7 +156,7 @@ describe('refuses', () => {
     expect((await refused).message).toBe('host port 80 is already in use by the Swarm service web on b');
   });
 
-  test('a port on which a program listens, and names it', async () => {
+  test('a port that a process listens on, naming the process', async () => {
     await seed({ cells: ['a', 'b'].map((id) => buildCell(id, { knows: [newFields, serviceAddresses] })) });
     const refused = refusal(run({ service: { publish: [tcp(80)] } }));
     await answer('a', []);
@@ -168,7 +168,7 @@ describe('refuses', () => {
   });
 });
 
-test('a name is free in another application, for a made name, and when its LRP is removed', async () => {
+test("allows a name used in another application, as a renamed LRP's guid or by a removed LRP", async () => {
   const removed = buildDesired({ guid: 'gone', removedAt: 1, service: { name: 'old', publish: [tcp(81)] } });
   await seed({ desired: [buildDesired({ guid: 'db', service: { name: 'pg' } }), removed] });
   await run({ guid: 'a', domain: 'shop', service: { name: 'pg' } });
@@ -176,7 +176,7 @@ test('a name is free in another application, for a made name, and when its LRP i
   expect(server.replica.state.desired.size).toBe(4);
 });
 
-test('a note says when no host can answer a published port', async () => {
+test('adds a note when no host can serve a published port', async () => {
   await seed({ cells: [buildCell('a', { knows: [newFields] })] });
   const { notes } = await run({ service: { publish: [tcp(80)] } });
   expect(notes).toEqual([expect.stringContaining('service networking is not available on any host')]);
@@ -184,7 +184,7 @@ test('a note says when no host can answer a published port', async () => {
   expect((await run({ guid: 'open', ports: [80] })).notes).toBeUndefined();
 });
 
-test('a cell that does not say whether a port is free is named in a note', async () => {
+test('adds a note when a cell does not respond to the port check', async () => {
   await seed({ cells: [buildCell('a', { knows: [newFields, serviceAddresses] })] });
   const done = run({ service: { publish: [tcp(80)] } });
   await answer('a', undefined);
@@ -214,7 +214,7 @@ test('publishing a port on a host with IPv6 warns that it is IPv4 only', async (
   expect((await done).notes).toEqual([expect.stringMatching(/IPv4 only.*8080.*IPv6/)]);
 });
 
-test('names and published ports change without another definition', async () => {
+test('changes names and published ports without creating a new definition', async () => {
   await seed({
     desired: [
       buildDesired({ service: { name: 'db', publish: [tcp(80)] } }),
@@ -230,7 +230,7 @@ test('names and published ports change without another definition', async () => 
   expect((await changed('web', null)).desired.service).toBeUndefined();
 });
 
-test('the range of addresses changes only while there are no services', async () => {
+test('the service IP range can change only while there are no services', async () => {
   const set = (serviceRange: string) =>
     server.client.call('updateSettings', { body: { serviceRange } }, limits);
   expect((await set('10.66.0.0/16')).settings.serviceRange).toBe('10.66.0.0/16');

@@ -20,7 +20,7 @@ const needed = [29_999, 32_767].map(
   }),
 );
 
-/** @param rounds the ports at which h2 has noted a packet, each time that it is asked. Undefined: it is silent */
+/** @param rounds for each query, the ports on which h2 saw a packet, or undefined if it does not respond */
 async function tryWith(rounds: (number[] | undefined)[]) {
   const sent: number[][] = [];
   const dispatcher: Asking['dispatcher'] = {

@@ -1,4 +1,4 @@
-/** Lets the hosts try the ports that they need from each other. A port counts as open only when a packet has arrived. */
+/** Has hosts test the ports they need on each other. A port is considered open only if a packet arrived. */
 import type { TraceStep } from '../../api/networking/service-shapes.ts';
 import { check } from '../../api/status/doctor-shapes.ts';
 import type { ArrivedTry } from '../../api/status/port-tries.ts';
@@ -18,14 +18,14 @@ import {
   tryingCells,
 } from './core/needed-ports.ts';
 
-/** A try takes up to 2 s, and the host may be busy. */
+/** A probe takes up to 2 s, and the host may be busy. */
 const deadlineMs = 6_000;
 /** The kernel counts ages in ticks. */
 export const tickMs = 20;
 
 /**
- * Tries all ports, and then again those that have failed. A busy host may lose packets. It also forgets which packets
- * have arrived when it reloads its rules.
+ * Tests all ports, then retries the failures. A busy host may drop packets, and reloading its rules clears the record
+ * of arrivals.
  */
 export async function tryTwice(
   asking: Asking,
@@ -65,7 +65,10 @@ async function tryOnce(asking: Asking, needed: readonly NeededPort[], signal: Ab
   return { tried, silent: [...silent].map(([cellId, why]) => ({ cellId, why })) };
 }
 
-/** A firewall may refuse just as a closed port does, so only the other host knows. Empty when it has not answered. */
+/**
+ * A firewall rejection can look like a closed port, so only the target knows whether a packet arrived. Empty if it did
+ * not respond.
+ */
 function withArrival(tried: TriedPort, arrived: readonly ArrivedTry[] | undefined): TriedPort[] {
   if (arrived === undefined) return [];
   const hasArrived = arrived.some(
@@ -75,7 +78,7 @@ function withArrival(tried: TriedPort, arrived: readonly ArrivedTry[] | undefine
   return [{ ...tried, problem: hasArrived ? '' : `no packets arrived on port ${tried.port}` }];
 }
 
-/** For `skep why URL`. Empty when no other host can try. */
+/** For `skep why URL`. Empty if no other host can run the test. */
 export async function tryRoute(
   context: ApiContext,
   route: RouteSpec,
@@ -86,7 +89,7 @@ export async function tryRoute(
 }
 
 const tryPorts: Handler<'tryPorts'> = async (context, _input, { signal }) => {
-  // A closed port may have cost the majority, so an old state must do.
+  // Accept a stale replica, since a blocked port may have broken quorum.
   const { state } = context.replica;
   const cells = tryingCells(state);
   const routes = [...state.edge.routes.values()].map(({ value }) => value);

@@ -1,4 +1,4 @@
-/** The records that a rollback would take from the cluster, because only this release reads their format. */
+/** Lists the records that a rollback would make unreadable, because their format is new in this release. */
 
 import { type NewerRecords, newerRecordsSchema } from '../../api/auth/server-shapes.ts';
 import type { Volume } from '../../model/volume.ts';

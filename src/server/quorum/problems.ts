@@ -1,4 +1,4 @@
-/** The problems of the store: it is full, or a server's last backup of it has failed. */
+/** Store problems: etcd is full, or a server's last backup failed. */
 
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import { advice } from '../../base/core/advice.ts';

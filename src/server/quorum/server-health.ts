@@ -1,4 +1,4 @@
-/** Which servers there are and which of them answer, for `skep status`. */
+/** Lists the servers and their health for `skep status`. */
 
 import type { Status } from '../../api/status/status-shapes.ts';
 import { withDeadline } from '../../base/clock.ts';
@@ -11,7 +11,7 @@ import type { ApiContext } from '../context.ts';
 import { outerApiOf } from '../mesh/outer-addresses.ts';
 import { withUnreachablePeers } from './unreachable-peers.ts';
 
-/** A member that is cut off from the others needs a second to notice it. */
+/** A partitioned member takes a second to notice the partition. */
 const memberDeadlineMs = 2_000;
 const agentDeadlineMs = 1_000;
 
@@ -27,7 +27,7 @@ export async function serverHealth(
     agentProblems(context, state, signal),
     membersOf(context, signal),
   ]);
-  // A host whose join failed may be a member of etcd, and count for the majority, without ever having had a record.
+  // A host whose join failed may be an etcd member that counts towards quorum but has no server record.
   const listed = new Set([...state.servers.values()].map(({ value }) => value.memberId));
   const unlisted = members
     .filter(({ id, server }) => !listed.has(id) && !state.servers.has(server))
@@ -53,7 +53,7 @@ export async function serverHealth(
   return { ...asked, servers: withPeers };
 }
 
-/** Empty when this server's etcd does not answer, and with an etcd of your own. */
+/** Empty if this server's etcd does not respond, or with an external etcd. */
 async function membersOf({ members, clock }: ApiContext, signal: AbortSignal): Promise<readonly Member[]> {
   if (members === undefined) return [];
   const late = () => new SkepError('Timeout', 'timed out listing etcd members');
@@ -63,9 +63,9 @@ async function membersOf({ members, clock }: ApiContext, signal: AbortSignal): P
 }
 
 interface Asked {
-  /** Undefined when nobody knows: with an etcd of your own, or without an answer in time. */
+  /** Undefined with an external etcd or after a timeout. */
   readonly statuses: ReadonlyMap<string, MemberStatus> | undefined;
-  /** Why nobody knows. '' with an etcd of your own, which Skep does not judge. */
+  /** Why `statuses` is undefined. Empty with an external etcd, which Skep does not monitor. */
   readonly reason: string;
 }
 
@@ -119,15 +119,15 @@ function serversOf(
     .sort((a, b) => (a.server < b.server ? -1 : 1));
 }
 
-/** True when no member that answers knows a leader. Then the leader in the state cannot change anything. */
+/** True if no responding member has a leader, in which case the recorded leader cannot make changes. */
 export function isLeaderless(statuses: Asked['statuses']): boolean {
   if (statuses === undefined || statuses.size === 0) return false;
   return [...statuses.values()].every(({ leaderId }) => leaderId === '0');
 }
 
 /**
- * The server whose etcd a majority names as its leader. A member forgets a leader that it has not heard for seconds. So
- * these have a quorum, even when their reads take too long to prove it.
+ * Returns the server that a majority of etcd members report as leader. Members forget an unresponsive leader within
+ * seconds, so this shows quorum even when reads are too slow to prove it.
  */
 export function followedLeader(statuses: Asked['statuses'], servers: Status['servers']): string | undefined {
   const voters = servers.filter(({ health }) => health !== 'learner');

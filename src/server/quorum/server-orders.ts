@@ -1,6 +1,6 @@
 /**
- * Tells a host to become a server. The host gets a join token that works once and for some minutes. So it gets its
- * certificates in the usual way, and the event log shows it.
+ * Tells a host to become a server. It gets a short-lived, single-use join token, so it obtains certificates the usual
+ * way and the event log records it.
  */
 
 import { parseToken } from '../../api/auth/joining.ts';
@@ -18,8 +18,8 @@ const tokenLifeMs = 5 * 60_000;
 export function serverOrders(context: ApiContext) {
   return {
     /**
-     * Resolves when the host has begun. Throws the refusal of the host. Throws `Unavailable` when the host is not
-     * connected or does not answer.
+     * Resolves once the host has started the promotion. Throws the host's error if it refuses, or `Unavailable` if it
+     * is disconnected or unresponsive.
      */
     async serve(
       host: string,

@@ -37,7 +37,7 @@ const remove = (name: string, force = false) =>
 const add = (name: string) => server.client.call('addServer', { params: { server: name } }, call());
 const recorded = () => server.replica.state.quorum?.value;
 
-test('lists members with what they say, hosts that could serve, and what comes next', async () => {
+test('lists members with their status, standby hosts and the next change', async () => {
   members.silent.add('h3');
   members.join('h6', true);
   await keep({ silentSince: { h3: 5 }, next: { text: 'h4 replaces h3', at: 9 } });
@@ -67,7 +67,7 @@ test('lists members with what they say, hosts that could serve, and what comes n
   });
 });
 
-test('a removal is written down for the leader, with who asked, and one at a time', async () => {
+test('records a removal and its requester for the leader, one change at a time', async () => {
   await remove('h2', true);
   expect(recorded()?.change).toMatchObject({ kind: 'remove', server: 'h2', by: expect.stringMatching(/\w/) });
   await expect(add('h4')).rejects.toMatchObject({ code: 'ResourceConflict' });
@@ -75,7 +75,7 @@ test('a removal is written down for the leader, with who asked, and one at a tim
   expect(rows.at(-1)).toMatchObject({ type: 'server.removing', subject: 'h2', actor: expect.anything() });
 });
 
-test('a leader gives up the lead before its store is defragmented, the others do not', async () => {
+test('transfers leadership before defragmenting the leader, but not a follower', async () => {
   const defrag = (name: string) => server.client.call('defragServer', { params: { server: name } }, call());
   expect(await defrag('h2')).toEqual({ server: 'h2', beforeBytes: 3 * 2 ** 30, afterBytes: 2 ** 20 });
   await defrag('h1');
@@ -85,7 +85,7 @@ test('a leader gives up the lead before its store is defragmented, the others do
   await expect(defrag('h9')).rejects.toMatchObject({ code: 'ResourceNotFound' });
 });
 
-test('what would break the quorum is refused, and nothing is written', async () => {
+test('rejects a removal that would break quorum and writes nothing', async () => {
   members.silent.add('h3');
   await expect(remove('h2', true)).rejects.toMatchObject({ code: 'InsufficientResources' });
   await expect(remove('h9')).rejects.toMatchObject({ code: 'ResourceNotFound' });
@@ -97,7 +97,7 @@ test('what would break the quorum is refused, and nothing is written', async () 
   });
 });
 
-test('a server that answers but is cut off from the others is not counted', async () => {
+test('does not count a reachable server that is partitioned from the others', async () => {
   members.behind.add('h3');
   const { rows, survives } = await server.client.call('listServers', {}, call());
   expect(rows.at(-1)).toMatchObject({ server: 'h3', isReachable: true, isBehind: true });
@@ -145,27 +145,27 @@ test('two followers that cannot reach each other tolerate no failure', async () 
   await expect(remove('h1', true)).rejects.toMatchObject({ code: 'InsufficientResources' });
 });
 
-test('without another host at hand a removal that lowers what is survived needs force', async () => {
+test('a removal that lowers fault tolerance needs force if no host will replace the server', async () => {
   await server.client.call('setAutoServers', { body: { isOn: false } }, call());
   await expect(remove('h2')).rejects.toMatchObject({ code: 'InsufficientResources' });
   await remove('h2', true);
 });
 
-test('one of more servers than are wanted goes without force', async () => {
+test('removes a surplus server without force', async () => {
   members.join('h6');
   members.join('h7');
   await remove('h7');
   expect(recorded()?.change).toMatchObject({ kind: 'remove', server: 'h7' });
 });
 
-test('adding takes back a host that was removed by hand, and refuses one that cannot', async () => {
+test('re-adds a manually removed host and rejects an ineligible one', async () => {
   await keep({ passedOver: { h4: { why: 'removed by alice' } } });
   await expect(add('h5')).rejects.toMatchObject({ message: expect.stringContaining('no etcd') });
   await add('h4');
   expect(recorded()).toMatchObject({ change: { kind: 'add', server: 'h4' }, passedOver: {} });
 });
 
-test('the automatic quorum is switched and told of in the journal, the rest of the settings stays', async () => {
+test('setAutoServers logs an event and keeps the other settings', async () => {
   await server.client.call('updateSettings', { body: { maxStarting: 9 } }, call());
   const { auto } = await server.client.call(
     'setAutoServers',

@@ -1,6 +1,6 @@
 /**
- * Lists, adds and removes servers. To add or remove one is only a request: the leader carries it out. A new server
- * joins the store as a learner and gets its vote when it has caught up.
+ * Lists, adds and removes servers. Adding or removing only stores a request, which the leader carries out. A new server
+ * joins etcd as a learner and becomes a voter once it has caught up.
  */
 
 import type { QuorumView, ServerRow, Servers } from '../../api/auth/server-shapes.ts';
@@ -81,7 +81,7 @@ export const removeServer: Handler<'removeServer'> = async (context, { params: {
   return await ask(context, call, { kind: 'remove', server, reason });
 };
 
-/** Throws why the server must stay. */
+/** Throws if the server cannot be removed. */
 export async function removableServer(
   context: ApiContext,
   server: string,
@@ -147,7 +147,7 @@ function rowNamed(server: string, rows: readonly ServerRow[]): ServerRow {
   });
 }
 
-/** What the leader does about the servers. */
+/** The leader's current, next and last change to the servers. */
 export function quorumView(quorum: Quorum = emptyQuorum): QuorumView {
   const { change, next, last } = quorum;
   return {
@@ -162,7 +162,7 @@ interface Seen {
   readonly voters: readonly Voter[];
 }
 
-/** All members: what each one says, and what the state knows about it. */
+/** Lists all members, combining their live status with their stored records. */
 export async function seenServers(context: ApiContext, state: ClusterState, { signal }: Call): Promise<Seen> {
   const members = membersOf(context);
   const asked =
@@ -217,7 +217,7 @@ function rowOf(
   };
 }
 
-/** Hosts that are not servers, and whether they could be. */
+/** Lists the hosts that are not servers, and whether each is eligible. */
 function standbyOf(
   { mesh }: ApiContext,
   state: ClusterState,
@@ -294,7 +294,7 @@ function membersOf(context: ApiContext): Members {
   );
 }
 
-/** The member has changed already, so an error of the event log is only logged. */
+/** The membership change has already happened, so a failure to write the event is only logged. */
 async function tell(context: ApiContext, call: Call, server: string, message: string): Promise<void> {
   try {
     const event = putEvent(context, call, { type: 'server.joined', subject: server, message });

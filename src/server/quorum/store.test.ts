@@ -49,7 +49,7 @@ async function answerOf(change: Partial<ApiContext>) {
   return result;
 }
 
-test('the own member in figures, and how large each member is', async () => {
+test("returns the local member's metrics and each member's size", async () => {
   const statuses = new Map([
     ['m-a', { dbSizeBytes: 40 }],
     ['m-b', { dbSizeBytes: 41 }],
@@ -70,7 +70,7 @@ test('the own member in figures, and how large each member is', async () => {
   });
 });
 
-test('a member that hangs, and an outside etcd, hold up nobody', async () => {
+test('does not block on a hung member or an external etcd', async () => {
   expect(await answerOf({ etcdFigures: hangs, memberStatuses: hangs })).toEqual({
     server: 'a',
     problem: 'its etcd member did not respond within 3 s',

@@ -1,4 +1,4 @@
-/** The doctor of this server, its backups, and the size and speed of its store. */
+/** Handlers for this server's diagnostics, backups and store metrics. */
 
 import type { BackupView, StoreMetrics } from '../../api/status/doctor-shapes.ts';
 import { withDeadline } from '../../base/clock.ts';

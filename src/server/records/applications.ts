@@ -40,13 +40,16 @@ export async function readRevision(
   });
 }
 
-/** Undefined: there is none, it is being removed, or somebody else has taken its name. */
+/** Returns undefined if the LRP does not exist, is being removed, or belongs to another application. */
 export function ownLrp(state: ClusterState, application: string, guid: ProcessGuid): DesiredLrp | undefined {
   const lrp = state.desired.get(guid)?.value;
   return lrp?.domain === application && lrp.removedAt === undefined ? lrp : undefined;
 }
 
-/** A route that somebody has moved to other LRPs is theirs. One that leads only to the application's services is its own. */
+/**
+ * A listed route belongs to the application while any target is its service. An unlisted route does only if all targets
+ * are.
+ */
 export function isOwnRoute(route: Route, isListed: boolean, guids: ReadonlySet<string>): boolean {
   const isOwn = ({ guid }: Route['targets'][number]): boolean => guids.has(guid);
   return isListed ? route.targets.some(isOwn) : route.targets.every(isOwn);
@@ -64,7 +67,7 @@ export interface Applying {
 export const guidOf = ({ services }: Application, name: string) =>
   services.find((one) => one.name === name)?.guid;
 
-/** It is meant to end, or another service waits until it has. */
+/** Whether the service is a one-shot service, or another service waits for it to complete. */
 export const mustComplete = (
   { services }: Revision,
   step: Step,

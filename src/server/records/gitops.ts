@@ -1,4 +1,4 @@
-/** The record of a followed repository, and how other commands pause it. */
+/** Helpers for a tracked repository's record, including pausing it from other commands. */
 import { pauseText, sourceText } from '../../api/gitops/follow-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
@@ -21,7 +21,7 @@ export const notFollowed = (name: string): SkepError =>
 export const followLine = (context: ApiContext, call: Call, subject: string, message: string): Put =>
   putEvent(context, call, { type: 'follow.changed', subject, message: clipReason(message) });
 
-/** For the write of a change that the next commit must not take back. */
+/** Returns writes that pause Git deployments, so the next commit cannot revert this change. */
 export function pausePuts(
   context: ApiContext,
   call: Call,
@@ -34,7 +34,7 @@ export function pausePuts(
   const next: Follow = {
     ...follow,
     paused,
-    // Nothing comes of its rehearsal any more.
+    // Abandon a commit that is being rehearsed.
     head: follow.head?.state === 'rehearsing' ? undefined : follow.head,
     approval: undefined,
     failure: undefined,
@@ -47,7 +47,7 @@ export function pausePuts(
   ];
 }
 
-/** Returns what to tell the person. */
+/** Returns notes to show the user. */
 export async function pauseFollowing(
   context: ApiContext,
   call: Call,
@@ -65,7 +65,7 @@ export async function pauseFollowing(
 const pauseNote = (name: string): string =>
   `a rollback pauses Git deployments for ${name}, so that a new commit cannot undo it. To resume: skep app resume ${name}`;
 
-/** For the plan of a person. */
+/** Warnings for the plan of a manual deployment. */
 export function followWarnings({ follows }: ClusterState, name: string, isRollback: boolean): string[] {
   const follow = follows.get(name)?.value;
   if (follow === undefined || follow.paused !== undefined) return [];

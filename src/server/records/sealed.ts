@@ -1,4 +1,4 @@
-/** Keeps private keys encrypted, and gives those of certificates to edge hosts. */
+/** Stores private keys encrypted, and serves certificate keys to edge hosts. */
 import { SkepError } from '../../base/core/errors.ts';
 import { chosenEdgeHosts } from '../../store/core/edge-hosts.ts';
 import { sealedKey, turnKey } from '../../store/core/keys.ts';
@@ -13,7 +13,7 @@ export async function sealedPut({ vault }: Keeping, key: string, pem: string, si
   return { key, value: await vault.seal(key, new TextEncoder().encode(pem), { signal }) };
 }
 
-/** Undefined: there is none, or this server cannot decrypt it. Throws when the store does not answer. */
+/** Returns undefined if the record is missing or cannot be decrypted. Throws if the store is unavailable. */
 export async function openSealed(
   { bbs, vault }: Keeping,
   key: string,
@@ -24,15 +24,15 @@ export async function openSealed(
   return opened && new TextDecoder().decode(opened);
 }
 
-/** Part of every write that can give a host to a certificate of another name. */
+/** Included in every write that can change which certificate serves a hostname. */
 export const choiceOfCertificates = { unique: 'certificates' };
 
-/** It throws `Unavailable`, because this server may be behind. The cell then asks the next one. */
+/** Fails with `Unavailable` because this server may be stale, so the cell tries another server. */
 export async function certificateForCell(context: CellContext, { name }: { readonly name: string }) {
   const { bbs, replica, cellId, signal } = context;
   if (!chosenEdgeHosts(replica.state).includes(cellId))
     throw new SkepError('Unavailable', `host ${cellId} is not an edge host`);
-  // The cell would keep an old certificate as the new one.
+  // Wait for the replica to catch up, or the cell would cache an old certificate as the new one.
   const [turn] = (await bbs.read([turnKey(choiceOfCertificates.unique)], { signal })).records;
   await replica.waitFor(turn?.revision ?? 0, replicaDeadlineMs, signal);
   const used = certificateOfHost(replica.state, name);

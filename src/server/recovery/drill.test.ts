@@ -1,8 +1,8 @@
-/** What the API of a drill takes. */
+/** Tests which API requests a drill accepts. */
 import { expect, onTestFinished, test } from 'vitest';
 import { startTlsServer } from '../../../test/kit/tls-server.ts';
 
-test('a drill shows its state and adds users, but starts nothing new and gets no target', async () => {
+test('a drill allows reads and access management, but rejects new services and backup targets', async () => {
   const server = await startTlsServer({ more: { clusterId: 'drill-test' } });
   onTestFinished(() => server.close());
   const client = server.client(await server.holder('ann', ['admin', 'console']));

@@ -47,7 +47,7 @@ async function begin(records: ClusterRecords) {
   };
 }
 
-test('an order restores a volume that waits, once, and never one that has data or that somebody gave up', async () => {
+test('restores a waiting volume once, and skips volumes that have data or were cancelled', async () => {
   const { order, show, volume, client } = await begin({
     raw: { ...recovery, ...lost, ...volumeTexts(buildVolume('back', 'a')) },
   });
@@ -64,7 +64,7 @@ test('an order restores a volume that waits, once, and never one that has data o
   ]);
 });
 
-test('a volume that waits for a person is a problem, and its service is not on its way', async () => {
+test('reports a volume that needs an operator, and does not list its service as starting', async () => {
   const held = { message: '', cause: { code: 'volume-held' }, cells: 1, counts: {} };
   const { show, volume, replica } = await begin({
     desired: [
@@ -85,13 +85,13 @@ test('a volume that waits for a person is a problem, and its service is not on i
   ]);
 });
 
-test('a cluster that was not restored takes no order, and says whether it is empty', async () => {
+test('a cluster that was not restored rejects recovery requests and reports whether it is empty', async () => {
   const [empty, used] = [await begin({}), await begin({ desired: [buildDesired()] })];
   expect([(await empty.show()).isEmpty, (await used.show()).isEmpty]).toEqual([true, false]);
   await expect(used.order('data')).rejects.toThrow('was not restored on new hosts');
 });
 
-test('in a drill, a service counts only when it has run for a while', async () => {
+test('in a drill, a service is listed as starting until it has run for a while', async () => {
   const copy = (guid: string) => ({
     ...buildDesired({ guid, instances: 1 }),
     rehearsal: { id: 'drill', of: guid as ProcessGuid },

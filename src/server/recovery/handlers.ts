@@ -1,4 +1,4 @@
-/** The second half of a recovery. The restore of the store has held every volume, and every instance. */
+/** The second half of a recovery, after the store restore has put every volume and instance on hold. */
 
 import { authorize } from '../../api/access.ts';
 import type { RecoveryView, VolumeOrder } from '../../api/recovery/recovery-routes.ts';
@@ -39,7 +39,7 @@ function volumeView({ recovery }: ClusterState, volume: Volume): RecoveryView['v
   return { volume: name, state: 'waiting', text: ended?.['restore']?.text ?? hold.text };
 }
 
-/** The reason in the record of an instance may be over already, so this looks at what it has waited for. */
+/** The placement error in the record may be outdated, so this checks what the instance was waiting for. */
 function isStarting(state: ClusterState, lrp: DesiredLrp, instance: ActualLrp | undefined): boolean {
   if (instance === undefined) return true;
   if (instance.state === 'RUNNING') return true;
@@ -52,7 +52,7 @@ function isStarting(state: ClusterState, lrp: DesiredLrp, instance: ActualLrp | 
 }
 
 function lrpView(state: ClusterState, lrp: DesiredLrp, now: number): RecoveryView['lrps'] {
-  // A program that fails on its data often ends a moment after its start.
+  // A program with bad data often exits shortly after it starts.
   const steadyFrom = lrp.rehearsal === undefined ? Infinity : now - rehearsalLimits.steadyMs;
   const open = [...wantedIndexes(lrp)]
     .map((index) => state.actual.get(lrp.guid)?.get(index)?.ordinary?.value)
@@ -120,7 +120,7 @@ async function orderRestore(context: ApiContext, order: VolumeOrder, call: Call)
 }
 
 const continueRecovery: Handler<'continueRecovery'> = async (context, { body }, call) => {
-  // The cells dial for the caller, as in a restore from another repository.
+  // Cells make connections on the caller's behalf, as in a restore from another repository.
   if (call.caller) authorize(call.caller, 'console');
   await latestState(context, call.signal);
   if (context.replica.state.recovery === undefined)

@@ -1,4 +1,7 @@
-/** Stores a rehearsal that was planned. The record comes first, so it names all that a server may leave behind. */
+/**
+ * Stores a planned rehearsal. The record is written first, so it lists everything that a crashed server could leave
+ * behind.
+ */
 
 import { rehearsalLabel } from '../../api/rehearsals/rehearsal-text.ts';
 import { refusePastLimit } from '../../api/status/cluster-limits.ts';
@@ -61,7 +64,7 @@ export async function beginRehearsal(
     return { puts, result: undefined };
   });
   if (rehearsal.phase === 'copying') return rehearsal;
-  // Nothing is stored any more once the leader has given the rehearsal up.
+  // The guard stops further writes if the leader abandons the rehearsal.
   const storing = { ...call, actor: actorOf(rehearsal), guards: [{ key, revision }] };
   try {
     for (const { value, ...id } of draft.secrets)

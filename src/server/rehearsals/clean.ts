@@ -1,4 +1,4 @@
-/** Removes what a rehearsal has made. A name alone deletes nothing: each record must bear the id that was noted. */
+/** Removes a rehearsal's resources. Each is matched by its recorded ID, never by name alone. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { removeLrp } from '../../model/desired-lrp.ts';
@@ -16,13 +16,13 @@ import { unfinishedSet } from './fill.ts';
 import { actorOf, changeRehearsal, copyRevisionKey, rehearsalKey, rehearsalsOf } from './records.ts';
 import { ownCopy } from './run.ts';
 
-/** After this the data is given up anyway. A cell deletes it when its containers have ended. */
+/** After this timeout the data is discarded anyway. The cell deletes it once the containers have exited. */
 const stopDeadlineMs = 10 * 60_000;
 export const reportMs = 30 * 86_400_000;
 /** The user chose the name of a restored copy, and may want it for an application. */
 const restoredReportMs = 60_000;
 
-/** Does the next step. The last one ends the rehearsal. */
+/** Runs the next cleanup step. The last step ends the rehearsal. */
 export async function removeCopy(context: ApiContext, call: Call, rehearsal: Rehearsal): Promise<void> {
   const now = context.clock.now();
   const state = await latestState(context, call.signal);
@@ -64,7 +64,7 @@ async function stop(context: ApiContext, call: Call, rehearsal: Rehearsal, keys:
   );
 }
 
-/** Returns a note for each that stays. */
+/** Returns a note for each secret that is kept. */
 async function removeSecrets(context: ApiContext, call: Call, rehearsal: Rehearsal): Promise<string[]> {
   const notes: string[] = [];
   for (const { kind, name } of rehearsal.secrets) {
@@ -106,7 +106,7 @@ async function removeVolumes(
           continue;
         }
         const { home, data, sets, spares = [] } = volume;
-        // Somebody may have made it a real volume since the backup. So the cell keeps and reports what has counted.
+        // It may have become a real volume since the backup, so the cell keeps and reports any data that was active.
         const terms = isAsRestored(volume) && { isCopy: true };
         for (const { id, cellId } of [...(home ? [{ id: data, cellId: home }] : []), ...sets, ...spares])
           puts.push(put(discardKey(cellId, id), { v: 1, cellId, id, volumeId, at, ...terms }));
@@ -123,7 +123,7 @@ async function removeVolumes(
   );
 }
 
-/** Each purpose has a count of its own, so many drills push out no result that an update waits for. */
+/** Retention is per purpose, so frequent drills cannot evict a result that an update is waiting for. */
 function oldReports(state: ClusterState, now: number): Rehearsal[] {
   const over = rehearsalsOf(state).filter(({ phase }) => phase === 'over');
   return [...Map.groupBy(over, ({ application, purpose }) => `${application} ${purpose}`).values()].flatMap(

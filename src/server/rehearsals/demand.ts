@@ -14,20 +14,20 @@ import { type ApplyRequest, requestedSubject, type Subject } from './subjects.ts
 export type Demand = {
   readonly application: string;
   readonly purpose: 'follow' | 'watch';
-  /** Stands for the change, such as a commit. Each key is rehearsed once. */
+  /** Identifies the change, such as a commit. Each key is rehearsed once. */
   readonly key: string;
 } & ({ readonly request: ApplyRequest } | { readonly subject: () => Promise<Subject> });
 
 export interface RehearsalResult {
-  /** `going` lasts until the copy is removed, so that the real change finds its room. */
+  /** Stays `going` until the copy is removed, which frees capacity for the real change. */
   readonly state: 'going' | 'passed' | 'failed';
-  /** For `skep rehearsal show`. Absent: it cannot begin yet. */
+  /** The name for `skep rehearsal show`. Absent if the rehearsal cannot start yet. */
   readonly name?: string;
-  /** The result, or what it waits for. */
+  /** The result, or what the rehearsal is waiting for. */
   readonly text: string;
 }
 
-/** Whether the same request may succeed later, without anybody's help. */
+/** Whether the error is transient. */
 export const mayPass = (error: unknown): boolean => !(error instanceof SkepError) || error.retryable;
 
 export const isTermOver = (call: Call, error: unknown): boolean =>
@@ -35,7 +35,7 @@ export const isTermOver = (call: Call, error: unknown): boolean =>
 
 export const refusalText = (error: unknown): string => clipReason(`it could not start: ${messageOf(error)}`);
 
-/** Call it in each pass. It begins the rehearsal of a new key. A refusal counts as a failure, and is stored too. */
+/** Call on every pass. Starts a rehearsal if the key is new. A permanent rejection is stored as a failure. */
 export async function demandRehearsal(
   context: ApiContext,
   call: Call,

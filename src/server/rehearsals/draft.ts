@@ -1,4 +1,4 @@
-/** Turns a subject into the services, volumes and secrets of its copy. All of it is pure. */
+/** Pure functions that turn a rehearsal's subject into the services, volumes and secrets of its copy. */
 
 import { type ApplicationService, inDependencyOrder } from '../../model/application.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
@@ -18,7 +18,7 @@ import { hasCompleted, type Subject } from './subjects.ts';
 export interface Draft {
   readonly revision: Revision;
   readonly services: readonly RehearsedService[];
-  /** By the name in the copy: the real volume. Undefined: it holds nothing yet. */
+  /** Maps each volume name in the copy to its real volume, or to undefined if there is no data to copy. */
   readonly volumes: ReadonlyMap<string, Volume | undefined>;
   readonly secrets: readonly (SecretId & { readonly value: Buffer })[];
   readonly notes: readonly string[];
@@ -90,7 +90,7 @@ const goalOf = ({
       ? 'healthy'
       : 'running';
 
-/** Leaves out what does not run. Whoever waited for such a service waits for what that one needed. */
+/** Omits services that will not run. Their dependants inherit their dependencies. */
 function withoutCompleted({ services, completed }: Subject): ApplicationService[] {
   const runs = ({ name, lrp }: ApplicationService) => !completed.has(name) && instancesOf(lrp) > 0;
   const needs = new Map<string, ApplicationService['dependsOn']>();
@@ -103,21 +103,21 @@ function withoutCompleted({ services, completed }: Subject): ApplicationService[
   return services.filter(runs).map((one) => ({ ...one, dependsOn: needs.get(one.name) ?? [] }));
 }
 
-/** One instance shows whether a version works, unless each has data of its own. */
+/** One instance is enough to test a version, unless each has its own volume. */
 function instancesOf(lrp: DesiredLrpSpec): number {
   if (lrp.everyCell === true) return 1;
   const wanted = lrp.autoscale ? Math.max(1, lrp.instances) : lrp.instances;
   return volumeMounts(lrp).some(({ each }) => each) ? wanted : Math.min(1, wanted);
 }
 
-/** Names that hold the name of the real application, or of a shared network. */
+/** Returns DNS names that contain the real application's name or are aliases on a shared network. */
 function otherNames({ lrp }: ApplicationService): string[] {
   const [zone, [name = '']] = [applicationZone(lrp.domain), serviceNames(lrp)];
   const shared = lrp.networks?.flatMap(({ aliases = [] }) => aliases) ?? [];
   return [fullName(name, zone), `${zone}-${name}-1`, `${name}.${zone}_default`, ...shared];
 }
 
-/** A service that has ended before is meant to end. Otherwise it would pass as soon as it has started. */
+/** A service that has completed before must complete again. Otherwise it would pass as soon as it started. */
 function asOneShot(subject: Subject, real: ApplicationService, copy: DesiredLrpSpec): DesiredLrpSpec {
   const isAwaited = subject.services.some(({ dependsOn }) =>
     dependsOn.some(({ service, condition }) => service === real.name && condition === 'completed'),
@@ -127,7 +127,7 @@ function asOneShot(subject: Subject, real: ApplicationService, copy: DesiredLrpS
   return { ...rest, completes: 'must', restart };
 }
 
-/** A value that the change brings is stored under a name of the copy, and lies at the same place in the container. */
+/** Stores changed secret values under the copy's own names, mounted at the original paths. */
 function withOwnSecrets(
   { secrets }: Subject,
   copy: DesiredLrpSpec,
@@ -149,7 +149,7 @@ function foldersOutside({ state }: Subject, { guid }: DesiredLrpSpec): string[] 
   return (['container', 'joining'] as const).flatMap((place) => directoriesAt(instance ?? {}, place));
 }
 
-/** An LRP with an instance on every cell gets the volumes of one cell. */
+/** The copy of a per-host LRP gets one cell's volumes. */
 function volumesFor(
   { state, application: domain, drilled, restored }: Subject,
   real: DesiredLrpSpec,

@@ -1,4 +1,4 @@
-/** When a drill is due, and how it begins. */
+/** Schedules and starts restore drills. */
 
 import { nextRun } from '../../api/schedules/calendar.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -15,13 +15,13 @@ import { planFor } from './plan.ts';
 import { rehearsalsOf } from './records.ts';
 import { drillSubject } from './subjects.ts';
 
-/** A cell or the store may be away for so long before a drill that is due counts as failed. */
+/** How long a due drill waits for an unavailable cell or store before it fails. */
 export const patienceMs = 3_600_000;
 
-/** A time zone takes a millisecond. */
+/** Caches due times, because a time zone calculation takes a millisecond. */
 const known = new WeakMap<Volume, number | undefined>();
 
-/** A time that was missed is made up for once. */
+/** Missed runs result in a single catch-up run. */
 function dueAt(volume: Volume, now: number): number | undefined {
   const { drill, lastDrill, backup } = volume;
   if (drill === undefined || backup === undefined) return undefined;
@@ -31,7 +31,7 @@ function dueAt(volume: Volume, now: number): number | undefined {
   return known.get(volume);
 }
 
-/** The volume whose drill comes next. One drill runs at a time, because each takes room and a line. */
+/** Returns the volume whose drill is next. Drills run one at a time, because each uses disk space and bandwidth. */
 export function nextDrill(
   state: ClusterState,
   now: number,
@@ -41,7 +41,7 @@ export function nextDrill(
   const all = [...state.volumes.all.values()].flatMap(({ value: volume }) => {
     const due = dueAt(volume, now);
     if (due === undefined || volume.drill === undefined) return [];
-    // A drill that somebody has cancelled leaves no result in the volume.
+    // A cancelled drill leaves no result on the volume.
     const begunAt = drills.find(({ key, at }) => key === volume.id && !isFuture(at, now))?.at ?? 0;
     return { volume, at: begunAt < due ? due : (nextRun(volume.drill, begunAt) ?? Infinity) };
   });
@@ -53,7 +53,7 @@ export async function beginDrill(context: ApiContext, call: Call, volume: Volume
   return await beginRehearsal(context, call, planned, { purpose: 'drill', key: volume.id });
 }
 
-/** A drill that cannot begin has failed: nobody knows that the backup works. */
+/** A drill that cannot start is recorded as failed, since the backup remains unverified. */
 export async function beginDueDrill(
   context: ApiContext,
   call: Call,

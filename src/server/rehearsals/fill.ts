@@ -1,4 +1,4 @@
-/** Gives the volumes of a copy their data: from backups, standby copies, or the real volumes in one pause on each cell. */
+/** Fills a copy's volumes from backups, standby copies or the real volumes, with one pause per cell. */
 
 import { z } from 'zod';
 import { copiedSchema } from '../../api/volumes/backup-asks.ts';
@@ -22,30 +22,30 @@ import { namesOf } from './plan.ts';
 import { changeRehearsal } from './records.ts';
 import { CopyReplaced, cloneStandbyCopies, copyPrimary } from './standby-data.ts';
 
-/** Work that ends every leader must not continue for ever. */
+/** Limits retries, in case this work is what crashes each leader. */
 const triesMax = 3;
-/** A new leader may not have the link of the cell yet. */
+/** The cell may not have connected to a new leader yet. */
 const linkDeadlineMs = 60_000;
 const lacksSchema = z.object({ lacks: z.array(z.string()).default([]) });
 
 type Open = CopiedVolume & { readonly from: DataSource };
-/** With the set of this try. */
+/** A volume with the data set for the current attempt. */
 type Filling = Open & { readonly set: string } & Pick<Volume, 'hostnames'>;
 
 interface Work {
   readonly context: ApiContext;
-  /** Its signal aborts when the rehearsal no longer copies. */
+  /** Its signal aborts when the rehearsal leaves the `copying` phase. */
   readonly call: Call;
   readonly rehearsal: Rehearsal;
 }
 
-/** Has the cell delete a set that was begun for the volume, and does not count. */
+/** Returns writes that make the cell delete the volume's unfinished data set. */
 export const unfinishedSet = ({ id: volumeId, from, set: id }: CopiedVolume, at: number): Put[] =>
   from === undefined || id === undefined
     ? []
     : [put(discardKey(from.cellId, id), { v: 1, cellId: from.cellId, id, volumeId, isCopy: true, at })];
 
-/** Ends with the phase `starting`, or throws. */
+/** Advances the rehearsal to the `starting` phase, or throws. */
 export async function fillVolumes(context: ApiContext, call: Call, seen: Rehearsal): Promise<void> {
   const rehearsal = await changeRehearsal(context, call, seen, (stored) => {
     const tries = (stored.tries ?? 0) + 1;
@@ -71,7 +71,7 @@ export async function fillVolumes(context: ApiContext, call: Call, seen: Rehears
   }));
 }
 
-/** Each try fills sets of its own, and names them first. So a deposed leader writes into none that counts. */
+/** Each attempt records new data sets before filling them, so a deposed leader cannot write to one that is in use. */
 async function fill(
   work: Work,
   cellId: CellId,
@@ -205,7 +205,7 @@ async function latestSource(work: Work, from: DataSource) {
   };
 }
 
-/** The real volume may be deleted, so the cluster backup leads to the repository. */
+/** The real volume may have been deleted, so find the repository through the cluster backup. */
 async function chosenSource({ context, call, rehearsal }: Work, from: DataSource) {
   const target = await storedTarget(context, call.signal);
   const entry = (await readManifest(context, target, rehearsal.key ?? '', call.signal)).volumes.find(
@@ -217,7 +217,7 @@ async function chosenSource({ context, call, rehearsal }: Work, from: DataSource
   return { last, repository: repositoryOfVolume(target.target, target.login, entry), joined: [] as string[] };
 }
 
-/** The cell compares each name, size and content with the backup. */
+/** The cell verifies each file's name, size and content against the backup. */
 async function fetchBackups(work: Work, cellId: CellId, some: readonly Filling[]): Promise<Filling[]> {
   const { context, call, rehearsal } = work;
   const fetched: Filling[] = [];

@@ -55,12 +55,12 @@ function existing(state: ClusterState, { name, id }: HandlerInput<'getRehearsal'
 
 const getRehearsal: Handler<'getRehearsal'> = async (context, { params }, call) => {
   const state = await currentState(context, call.signal);
-  // Another server may have begun it a moment ago.
+  // Another server may have just started the rehearsal.
   return existing(state.rehearsals.has(params.id) ? state : await latestState(context, call.signal), params);
 };
 
 const endRehearsal: Handler<'endRehearsal'> = async (context, { params }, call) => {
-  // The leader may begin the next phase meanwhile, but there are only so many.
+  // Retry if the leader advances the phase. This terminates because the phases are finite.
   for (;;) {
     const rehearsal = existing(await latestState(context, call.signal), params);
     // A drill that is cancelled would hide a damaged backup or standby copy.

@@ -1,6 +1,6 @@
 /**
- * Drives every rehearsal to its end, and begins the drills that are due. It runs on the leader and decides from records
- * alone, so the next leader continues where this one died.
+ * The leader loop that drives rehearsals to completion and starts due drills. It works from records alone, so a new
+ * leader can resume.
  */
 
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -22,11 +22,11 @@ import { reserveOf } from './plan.ts';
 import { changeRehearsal, conclude, copyRevisionKey } from './records.ts';
 import { startServices, watchServices } from './run.ts';
 
-/** Time alone ends some steps. */
+/** Poll interval, since some steps end on a timer rather than a state change. */
 const tickMs = 500;
 const retryMs = 30_000;
 const hourMs = 3_600_000;
-/** Each step has a shorter deadline of its own. A server that stores secrets may have died. */
+/** Backstops, for example if the server storing the secrets died. Each step has its own shorter deadline. */
 const deadlineMs = { preparing: 3 * 60_000, copying: 24 * hourMs, starting: 24 * hourMs, watching: hourMs };
 
 export const rehearser = leaderLoop({
@@ -42,7 +42,7 @@ export const rehearser = leaderLoop({
   },
 });
 
-/** A cell with data of the copy whose disk is almost full. The real services may write to that disk too. */
+/** Finds a cell that holds the copy's data and is almost out of disk space, which real services may also need. */
 function fullCell({ cells }: ClusterState, { volumes }: Rehearsal): string | undefined {
   return volumes.find(({ from }) => {
     const { freeMb = Infinity, totalMb = 0 } = (from && cells.get(from.cellId)?.value.volumeDisk) ?? {};
@@ -53,10 +53,10 @@ function fullCell({ cells }: ClusterState, { volumes }: Rehearsal): string | und
 class Driver {
   readonly #context: ApiContext;
   readonly #term: Term;
-  /** By the id of the rehearsal. */
+  /** Keyed by rehearsal ID. */
   readonly #copying = new Map<string, AbortController>();
   readonly #revisions = new Map<string, Revision>();
-  /** Infinity: a drill is being begun. */
+  /** Infinity while a drill is being started. */
   #noDrillBefore = 0;
 
   constructor(context: ApiContext, term: Term) {
@@ -64,7 +64,7 @@ class Driver {
     this.#term = term;
   }
 
-  /** Returns when the next pass is due. One rehearsal that fails holds up no other. */
+  /** Returns when the next pass is due. A failing rehearsal does not block the others. */
   async pass(): Promise<number> {
     const { replica, clock } = this.#context;
     const open = [...replica.state.rehearsals.values()].filter(({ value }) => value.phase !== 'over');
@@ -92,7 +92,7 @@ class Driver {
     try {
       await this.#step(record);
     } catch (error) {
-      // Somebody has cancelled it meanwhile, and the next pass sees that.
+      // The rehearsal was cancelled concurrently, which the next pass handles.
       if (error instanceof SkepError && error.code === 'Cancelled') return;
       if (isTermOver(call, error) || mayPass(error) || rehearsal.result !== undefined) throw error;
       await conclude(context, call, rehearsal, { outcome: 'failed', text: messageOf(error) });
@@ -145,7 +145,7 @@ class Driver {
     return decoded.value;
   }
 
-  /** It takes long, so no pass waits for it. */
+  /** Copies in the background, so that passes are not blocked. */
   #copy(rehearsal: Rehearsal): void {
     if (this.#copying.has(rehearsal.id)) return;
     const [context, { call, wake }] = [this.#context, this.#term];
@@ -164,7 +164,7 @@ class Driver {
       .finally(() => this.#copying.delete(rehearsal.id));
   }
 
-  /** Returns when to look again. */
+  /** Returns when to check again. */
   #beginDrill(): number {
     const { replica, clock } = this.#context;
     const next = nextDrill(replica.state, clock.now());

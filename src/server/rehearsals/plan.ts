@@ -1,4 +1,4 @@
-/** Asks the cells what the copy of a subject takes, and refuses one that does not fit. It changes nothing. */
+/** Measures the resources a rehearsal needs and rejects it if it does not fit. Changes nothing. */
 
 import type { RehearsalPlan } from '../../api/rehearsals/rehearsal-routes.ts';
 import { measuredSchema } from '../../api/volumes/backup-asks.ts';
@@ -28,12 +28,12 @@ import type { Subject } from './subjects.ts';
 
 const measureDeadlineMs = 90_000;
 
-/** The real services write to the same disk, and keep this much of it. */
+/** Disk space reserved for the real services, which share the disk. */
 export const reserveOf = (totalBytes: number): number => Math.min(512 * 2 ** 20, totalBytes / 10);
 
 export interface Planned {
   readonly draft: Draft;
-  /** The records of the copy's volumes, and what the rehearsal notes about each. */
+  /** The record of each of the copy's volumes, with its entry in the rehearsal. */
   readonly volumes: readonly { readonly record: Volume; readonly copied: CopiedVolume }[];
   readonly plan: RehearsalPlan;
 }
@@ -170,7 +170,7 @@ async function measure(
   const sources = await Promise.all(volumes.map(sourceOf));
 
   const neededBytes = sources.reduce((sum, { id, bytes }) => sum + (setOf(id)?.canSnapshot ? 0 : bytes), 0);
-  // The services of the copy write too.
+  // Leave headroom for the copy's own writes.
   const spare = neededBytes / 10 + reserveOf(totalBytes);
   if (neededBytes + spare > freeBytes)
     throw new SkepError(
@@ -181,7 +181,7 @@ async function measure(
   return { sources, room: { cellId, neededBytes, freeBytes } };
 }
 
-/** A volume with its active copy, as a cell is told it. */
+/** Identifies a volume and its active copy in a request to a cell. */
 export const namesOf = ({ id, data, domain, name, epoch }: Volume) => ({ id, data, domain, name, epoch });
 
 async function refuseUnplaced(context: ApiContext, draft: Draft, volumes: Planned['volumes'], call: Call) {

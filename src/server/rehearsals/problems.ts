@@ -1,4 +1,4 @@
-/** A copy is meant to fail, so nothing about it is a problem of the cluster. */
+/** Hides rehearsal copies from cluster problems, since they are allowed to fail. */
 
 import type { FoundProblem } from '../../api/status/problem.ts';
 import { withParts } from '../../base/core/with-parts.ts';
@@ -29,10 +29,10 @@ export function withoutCopies(
   return found.filter((one) => !applicationsOf(state, one).some((name) => open.includes(name)));
 }
 
-/** How many LRPs there are beside the copies. */
+/** The number of LRPs, excluding rehearsal copies. */
 export const realLrpCount = (state: ClusterState): number => state.desired.size - copiesIn(state).size;
 
-/** The state with counts that leave the copies out. Their records stay. */
+/** Returns the state with rehearsal copies excluded from its counts, but not from its records. */
 export function uncounted(state: ClusterState): ClusterState {
   const copies = copiesIn(state);
   if (copies.size === 0) return state;

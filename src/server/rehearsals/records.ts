@@ -13,13 +13,13 @@ import { drillThatCounts } from './core/last-drill.ts';
 
 export const rehearsalKey = ({ name }: Pick<Rehearsal, 'name'>): string => keyOf('rehearsal', { name });
 
-/** Holds the services of the copy. No application has a dot in its name, so none has this key. */
+/** The key for the copy's services. Application names cannot contain dots, so it never collides. */
 export const copyRevisionKey = ({ name, id }: Rehearsal): string => revisionKey(`${name}.${id}`, 1);
 
-/** It stores the secrets of the copy, and removes only those. */
+/** The actor that stores the copy's secrets. Cleanup removes only secrets written by it. */
 export const actorOf = ({ id }: Rehearsal): string => `rehearsal ${id}`;
 
-/** The newest first. */
+/** Returns rehearsals, newest first. */
 export const rehearsalsOf = ({ rehearsals }: ClusterState, application?: string): Rehearsal[] =>
   [...rehearsals.values()]
     .map(({ value }) => value)
@@ -33,8 +33,8 @@ interface Change {
 }
 
 /**
- * Changes the record, and other records in the same transaction. Throws `Cancelled` when the rehearsal has left the phase
- * in which it was seen.
+ * Updates the rehearsal and related records in one transaction. Throws `Cancelled` if its phase has changed since it
+ * was read.
  */
 export async function changeRehearsal(
   context: ApiContext,
@@ -54,7 +54,7 @@ export async function changeRehearsal(
   return result;
 }
 
-/** The event of a result. */
+/** Builds the event that reports a rehearsal's result. */
 export function resultLine(context: ApiContext, call: Call, rehearsal: Rehearsal): Put {
   const { application: subject, name, result } = rehearsal;
   const how = result && `${outcomeWords[result.outcome]}: ${result.text}`;
@@ -62,7 +62,7 @@ export function resultLine(context: ApiContext, call: Call, rehearsal: Rehearsal
   return putEvent(context, call, { type: 'rehearsal.ended', subject, message });
 }
 
-/** Stores the result, for a drill also in the record of its volume or application. */
+/** Stores the result. A drill's result is also stored on its volume or application. */
 export function conclude(
   context: ApiContext,
   call: Call,

@@ -38,7 +38,7 @@ const shopOf = (migration: string, image = 'migrate:1') =>
     buildService('web', { instances: 3 }, { migrate: 'completed' }),
   ]);
 
-test('it runs what has changed in its order, and not the one-shot service that is done', async () => {
+test('starts services in dependency order and skips an unchanged, completed one-shot service', async () => {
   const world = await running(shopOf('exit 0'));
   const real = world.started.length;
   const { report, states } = await rehearsed(world, shopOf('exit 0', 'migrate:2'));
@@ -50,7 +50,7 @@ test('it runs what has changed in its order, and not the one-shot service that i
   expect([world.state.desired.size, world.lrp('migrate')?.image]).toEqual([4, 'migrate:1']);
 });
 
-test('a migration that fails ends it, and what depends on it never starts', async () => {
+test('a failed migration ends the rehearsal, and its dependants never start', async () => {
   const world = await running(shopOf('exit 0'));
   const { report, states } = await rehearsed(world, shopOf('exit 3'));
   expect(states).toEqual(['db running done', 'migrate completed failed', 'web running skipped']);
@@ -60,13 +60,13 @@ test('a migration that fails ends it, and what depends on it never starts', asyn
   });
 });
 
-test('a service does not repeat its log in its reason, and the result has it', async () => {
+test("includes the log output in the result but not in the service's failure reason", async () => {
   const { report } = await rehearsed(await running(shopOf('exit 0')), shopOf('exit 3 duplicated'));
   expect(report.services[1]).toMatchObject({ text: 'exit 3', log: ['duplicated'] });
   expect(report.result?.text).toContain('duplicated');
 });
 
-test('a copy counts nowhere in the status, while it starts and when it is kept', async () => {
+test('excludes a copy from the status, both while it starts and while it is kept', async () => {
   const world = await running(shopOf('exit 0'));
   const counted = async () => {
     const { lrps, verdict, notes } = await world.call('status', {});
@@ -90,7 +90,7 @@ test('a service that has completed before must complete again, although nothing 
   expect(rehearsalsOf(world.state)[0]?.services).toMatchObject([{ goal: 'completed', state: 'going' }]);
 });
 
-test('a new value goes only to the copy, at the same place, and is deleted with it', async () => {
+test('gives a new secret value only to the copy, at the same path, and deletes it afterwards', async () => {
   const withValue = (value: string) =>
     buildShop([buildService('db', { secrets: [{ name: 'shop_key' }, { name: 'shop_same', env: 'SAME' }] })], {
       secrets: [buildSecret('shop_key', value), buildSecret('shop_same', 'same')],
@@ -110,7 +110,7 @@ test('a new value goes only to the copy, at the same place, and is deleted with 
   expect([copy('db'), secrets().sort()]).toEqual([undefined, ['shop_key 1', 'shop_same 1']]);
 });
 
-test('a copy that finds no place is refused, and so is a fourth one', async () => {
+test('rejects an unschedulable copy and a fourth concurrent rehearsal', async () => {
   const world = await running(buildShop([buildService('db')]));
   const start = (memoryMb: number) =>
     world.call('startRehearsal', {

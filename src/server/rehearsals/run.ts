@@ -1,4 +1,4 @@
-/** Starts the services of a copy in their order, and judges them as `skep up` would. */
+/** Starts a copy's services in dependency order and evaluates them as `skep up` would. */
 
 import { crashText } from '../../api/workloads/crash-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -22,13 +22,13 @@ import { changeRehearsal, conclude } from './records.ts';
 export const logLimits = { lines: 50, bytes: 8_000 };
 const logsMax = 3;
 
-/** Undefined: it is gone, or somebody else's LRP has its name. */
+/** Returns undefined if the LRP is missing or does not belong to this rehearsal. */
 export const ownCopy = (lrp: DesiredLrp | undefined, { id }: Rehearsal): DesiredLrp | undefined =>
   lrp?.rehearsal?.id === id ? lrp : undefined;
 
 const removed = (name: string) => new SkepError('ResourceNotFound', `the test copy of ${name} was removed`);
 
-/** All LRPs come first, without instances. So the brain knows which volumes need one home. */
+/** Creates all LRPs with zero instances first, so the brain knows which volumes must share a host. */
 async function createAll(context: ApiContext, call: Call, record: Versioned<Rehearsal>, revision: Revision) {
   const { value: rehearsal, key } = record;
   const guarded = { ...call, guards: [{ key, revision: record.revision }] };
@@ -41,7 +41,7 @@ async function createAll(context: ApiContext, call: Call, record: Versioned<Rehe
   }
 }
 
-/** The steps of an apply need an application. This one is never stored. */
+/** Builds an in-memory application, which the deployment steps require. It is never stored. */
 function asApplication({ id, name, at, by, services }: Rehearsal): Application {
   const steps = services.map(
     ({ name: own, state, since }): Step => ({
@@ -69,12 +69,12 @@ function asApplication({ id, name, at, by, services }: Rehearsal): Application {
 const instancesOf = ({ actual }: ClusterState, { guid }: RehearsedService) =>
   [...(actual.get(guid)?.values() ?? [])].flatMap(({ ordinary }) => ordinary?.value ?? []);
 
-/** A step ends a little after its instances have got there. */
+/** Takes the duration from the instances, because a step ends slightly after they reach their goal. */
 function ended(state: ClusterState, service: RehearsedService, step: Step, now: number): RehearsedService {
   const instances = instancesOf(state, service);
   const isDone = step.state === 'done' && instances.length > 0;
   const at = isDone ? Math.max(...instances.map(({ since }) => since)) : now;
-  // The words of an apply would offer to repeat it.
+  // Prefer the crash reason, because the step's text would suggest redeploying.
   const end = instances.find(({ isFinal }) => isFinal === true);
   const hasCompleted = isDone && instances.every((one) => one.state === 'COMPLETED');
   return {
@@ -124,7 +124,7 @@ export async function startServices(
   );
 }
 
-/** A service may pass its first check, and crash at its first real work. */
+/** Keeps watching after startup, since a service may pass its first check and then crash. */
 export async function watchServices(context: ApiContext, call: Call, rehearsal: Rehearsal): Promise<void> {
   const [{ state }, now] = [context.replica, context.clock.now()];
   const isEnd = now - rehearsal.since >= rehearsalLimits.steadyMs || rehearsal.services.length === 0;
@@ -173,14 +173,14 @@ function passedText(rehearsal: Rehearsal, services: RehearsedService[]): string 
   ].join('; ');
 }
 
-/** The reason of a crash quotes the last output, which the log beside it has too. */
+/** Strips the quoted output from a crash reason, since the attached log already has it. */
 function withoutOutput(state: ClusterState, service: RehearsedService): string | undefined {
   const { crashCause, crashReason } = instancesOf(state, service).find((one) => one.crashCause) ?? {};
   if (crashCause?.code !== 'exited' || !crashReason) return service.text;
   return service.text?.replace(clipReason(crashReason), () => crashText({ ...crashCause, line: '' }));
 }
 
-/** The report keeps the logs, because the containers are about to go. */
+/** Saves the logs in the report, because the containers are about to be removed. */
 async function fail(
   context: ApiContext,
   call: Call,

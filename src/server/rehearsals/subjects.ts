@@ -1,4 +1,4 @@
-/** What a rehearsal runs, still under its real names: a request for an application, or what runs now. */
+/** What a rehearsal runs, before renaming: either a requested deployment or the running services. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationService, withNeeded } from '../../model/application.ts';
@@ -21,14 +21,14 @@ export type ApplyRequest = HandlerInput<'planApplication'>['body'];
 export interface Subject {
   readonly application: string;
   readonly services: readonly ApplicationService[];
-  /** By LRP: the exact image. */
+  /** Image digests by LRP. */
   readonly digests: Readonly<Record<string, string | undefined>>;
   /** One-shot services that have completed, and that the change would not run again. */
   readonly completed: ReadonlySet<string>;
   readonly secrets: readonly ComparedSecret[];
-  /** Has the volumes with a driver that the change would create. */
+  /** Includes any driver-backed volumes that the change would create. */
   readonly state: ClusterState;
-  /** The volume whose backup is tried. */
+  /** The volume whose backup is being tested. */
   readonly drilled?: Volume;
   /** For a failover drill: the host that would take over, by volume ID. */
   readonly standbyHosts?: ReadonlyMap<string, CellId>;
@@ -42,7 +42,7 @@ export function hasCompleted({ actual }: ClusterState, guid: ProcessGuid): boole
   return records.length > 0 && records.every(({ ordinary }) => ordinary?.value.state === 'COMPLETED');
 }
 
-/** The application as `skep up` would leave it. It throws what that would refuse. */
+/** Returns the application as `skep up` would deploy it, and throws the same errors. */
 export async function requestedSubject(
   context: ApiContext,
   name: string,
@@ -73,7 +73,7 @@ export async function requestedSubject(
   };
 }
 
-/** All LRPs of a domain as they run. Those of an application keep their order. */
+/** Returns a domain's running LRPs, with their dependency order if they belong to an application. */
 export async function runningSubject(
   context: ApiContext,
   domain: string,
@@ -102,7 +102,7 @@ export async function runningSubject(
   };
 }
 
-/** These LRPs, with all that they depend on or dial. */
+/** Narrows the subject to these LRPs and everything they depend on or connect to. */
 function narrowed(subject: Subject, guids: readonly string[]): Subject {
   const linked = subject.services.map((service) => {
     const dials = subject.services.filter(({ dialled }) => dialled.some(({ by }) => by === service.name));
@@ -114,7 +114,10 @@ function narrowed(subject: Subject, guids: readonly string[]): Subject {
   return { ...subject, services: subject.services.filter(({ name }) => needed.has(name)) };
 }
 
-/** The application of an LRP, in which that one has another image. LRPs without an application have nothing in common. */
+/**
+ * Returns the LRP's application with that LRP's image replaced. A standalone LRP is rehearsed without its unrelated
+ * neighbours.
+ */
 export async function newImageSubject(
   context: ApiContext,
   { guid, domain }: DesiredLrp,
@@ -132,7 +135,9 @@ export async function newImageSubject(
   };
 }
 
-/** The services that mount a volume. One that is stopped runs too, because it would meet the restored data. */
+/**
+ * Returns the services that mount a volume. Stopped ones are started too, since they would also use the restored data.
+ */
 export async function drillSubject(
   context: ApiContext,
   volume: Volume,

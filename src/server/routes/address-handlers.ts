@@ -1,4 +1,4 @@
-/** Adds, lists and removes public addresses. */
+/** Adds, lists and removes floating IPs. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { outerOf } from '../../model/address.ts';
@@ -85,7 +85,7 @@ function refuseTaken({ cells, servers, settings }: ClusterState, address: string
   if (refusal !== undefined) throw new SkepError('InvalidRequest', refusal, { hint });
 }
 
-/** After a typing error, a host would take the address of another machine and cut that one off. */
+/** Checks that the address is unused, since a typo could take over another machine's address and cut it off. */
 async function askEdgeHosts(
   context: ApiContext,
   state: ClusterState,

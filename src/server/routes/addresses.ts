@@ -1,4 +1,4 @@
-/** The public addresses in the state of the cluster. */
+/** Derives floating IP status and assignments from the cluster state. */
 
 import type { AddressView } from '../../api/routes/address-routes.ts';
 import type { EdgeList } from '../../api/routes/edge-shapes.ts';
@@ -30,7 +30,7 @@ export function addressDuties(state: ClusterState, cellId: CellId): Pick<EdgeLis
 export const addressViews = (state: ClusterState): AddressView[] =>
   (state.edge.addresses?.value.all ?? []).map((record) => addressView(record, addressHosts(state)));
 
-/** Hosts that still hold an address that the cluster has given up. */
+/** Returns the hosts that still hold a removed floating IP. */
 export function removedAddresses({ cells, edge }: ClusterState): { address: string; host: string }[] {
   const wanted = new Set(edge.addresses?.value.all.map(({ address }) => address));
   return [...cells].flatMap(([host, { value }]) =>

@@ -25,7 +25,7 @@ const backendCheckMs = 30_000;
 /** New instances are checked this often until they listen, so that an outage ends on screen when it ends for clients. */
 const startingCheckMs = 2_000;
 const startingMs = 10 * 60_000;
-/** An instance that listens rarely stops doing so, and each question costs a connection. */
+/** An instance rarely stops listening, and each check costs a connection. */
 const recheckMs = 10 * 60_000;
 /** Instances of a service nearly always listen on the same ports. */
 const askedInstancesMax = 3;

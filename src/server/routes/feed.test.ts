@@ -73,7 +73,7 @@ async function start(edgeHost: string) {
   return { clock, one, two, cell };
 }
 
-test('a cell that only says that it is a server gets no route, and stays silent', async () => {
+test('a cell that only claims to be a server gets no routes and stops reporting', async () => {
   const { clock, cell, one } = await start('b');
   const { reports } = cell;
   one.replica.write({ [edgeSettingsKey]: undefined });
@@ -81,7 +81,7 @@ test('a cell that only says that it is a server gets no route, and stays silent'
   expect(cell).toMatchObject({ taken: [undefined], reports });
 });
 
-test('a late server does not undo a change, and corrects a list that it never sent', async () => {
+test('a lagging server does not undo a change, and corrects a list sent by another server', async () => {
   const { clock, one, two, cell } = await start('a');
   one.replica.write(to('green'));
   await clock.advance(5_000);
@@ -102,7 +102,7 @@ test('a host keeps its routes while its presence is gone, and loses them when an
   expect(cell.taken).toEqual(['blue', undefined]);
 });
 
-test('servers hear of a proxy that hangs, and forget the figures of a silent host', async () => {
+test("servers detect a hung proxy and expire an unresponsive host's report", async () => {
   const { clock, two, cell } = await start('a');
   cell.isBroken = true;
   await clock.advance(10_000);
@@ -112,7 +112,7 @@ test('servers hear of a proxy that hangs, and forget the figures of a silent hos
   expect(two.feed.reports().size).toBe(0);
 });
 
-test('a host has a change as soon as it has loaded it, although newer lists keep coming', async () => {
+test('a host is current for a change once it has loaded it, even while newer lists arrive', async () => {
   const { clock, one, cell } = await start('a');
   const isCurrent = (since?: number) => reportsSince(one.feed.reports(), since).get(cellId)?.isCurrent;
   cell.loading = [];
@@ -127,7 +127,7 @@ test('a host has a change as soon as it has loaded it, although newer lists keep
   expect([isCurrent(own), isCurrent(own + 1), isCurrent()]).toEqual([true, false, false]);
 });
 
-test('a change back is not in force while the host loads the list in between', async () => {
+test('a host is not current after a revert while it is still loading the intermediate list', async () => {
   const { clock, one, cell } = await start('a');
   cell.loading = [];
   for (const guid of ['green', 'blue']) {
@@ -140,7 +140,7 @@ test('a change back is not in force while the host loads the list in between', a
   expect(one.feed.reports().get(cellId)?.isCurrent).toBe(true);
 });
 
-test('a certificate for which a report has no room counts as missing', async () => {
+test('treats certificates beyond a full report as missing', async () => {
   const { clock, one, cell } = await start('a');
   const [name, facts] = [
     'x.test',

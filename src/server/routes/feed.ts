@@ -1,6 +1,6 @@
 /**
- * Keeps the list of each host current, and keeps what edge hosts say about their clients. A host names the list that it
- * has, so any server can see that it needs another one.
+ * Keeps each host's route list current and stores edge hosts' traffic reports. Hosts report which list they have, so
+ * any server can tell when to send a new one.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -26,17 +26,17 @@ const reportLifeMs = 7_000;
 
 export interface EdgeReport {
   readonly rows: EdgeTraffic;
-  /** Why its proxy tells nothing. Then `rows` is empty, although there may be clients. */
+  /** Why the proxy has no statistics. `rows` is then empty, even if there is traffic. */
   readonly problem?: string | undefined;
-  /** Undefined: the host has a release that does not tell. */
+  /** Undefined if the host's release does not report gaps. */
   readonly gaps?: readonly EdgeGap[] | undefined;
-  /** It has the list that this server would send. */
+  /** Whether the host has the list that this server would send. */
   readonly isCurrent: boolean;
-  /** Its list has all changes up to this revision. Absent: the list is from before a restore of the store. */
+  /** The host's list includes all changes up to this revision. Absent if the list predates a cluster restore. */
   readonly revision?: number | undefined;
 }
 
-/** For a command that waits for its own change: a host that has it counts as current, whatever has changed since. */
+/** Treats hosts that have revision `since` as current, so a command waits only for its own change. */
 export function reportsSince(reports: ReadonlyMap<CellId, EdgeReport> | undefined, since = Infinity) {
   const judged = (one: EdgeReport): EdgeReport =>
     (one.revision ?? -1) >= since ? { ...one, isCurrent: true } : one;
@@ -44,9 +44,9 @@ export function reportsSince(reports: ReadonlyMap<CellId, EdgeReport> | undefine
 }
 
 export interface EdgeReports {
-  /** Of the edge hosts that have reported in the last seconds. */
+  /** Reports received from edge hosts in the last few seconds. */
   reports(): ReadonlyMap<CellId, EdgeReport>;
-  /** Calls the listener after each report of an edge host. Returns a function that ends this. */
+  /** Calls the listener after each edge host report. Returns an unsubscribe function. */
   onReport(listener: () => void): () => void;
 }
 
@@ -84,8 +84,8 @@ export class EdgeFeed implements EdgeReports {
   }
 
   /**
-   * The first message of a connection asks for the list.
-   * @param send the same for one connection; never rejects
+   * A connection's first message subscribes it to the list.
+   * @param send must be the same function throughout a connection, and never reject
    */
   take(cellId: CellId, said: TrafficMessage, send: Follower['send']): void {
     const known = this.#followers.get(cellId);
@@ -108,7 +108,7 @@ export class EdgeFeed implements EdgeReports {
       if (said?.holds === undefined || this.#clock.monotonic() - at > reportLifeMs) continue;
       const { holds, rows, problem, gaps } = said;
       const { list, digest } = this.#listOf(cellId);
-      // After a change and its reverse, the host may still be loading the list in between.
+      // After a change is reverted, the host may still be loading the intermediate list.
       const isCurrent = holds.digest === digest && (sent === undefined || !isNewerList(sent, holds));
       const revision = holds.epoch === epochOf(this.#replica.state) ? holds.revision : undefined;
       reports.set(cellId, { rows, problem, gaps: gaps && withUntold(gaps, list), isCurrent, revision });
@@ -152,7 +152,7 @@ export class EdgeFeed implements EdgeReports {
 
 const epochOf = (state: ClusterState): number => state.restored?.value.at ?? 0;
 
-/** A report has room for only so many gaps. Nobody knows about the certificates after the last one, so they count as missing. */
+/** A report holds a limited number of gaps. If it is full, certificates after the last gap are treated as missing. */
 function withUntold(gaps: readonly EdgeGap[], { certificates }: Made['list']): readonly EdgeGap[] {
   if (gaps.length < edgeGapsMax) return gaps;
   const last = gaps.at(-1)?.certificate ?? '';
@@ -165,7 +165,7 @@ function withUntold(gaps: readonly EdgeGap[], { certificates }: Made['list']): r
 
 function concerns(touched: Touched, state: ClusterState): boolean {
   if (touched.all || touched.edge || touched.servers) return true;
-  // A former edge host may still hand an address over.
+  // A former edge host may still be handing over an address.
   if (touched.cells.size > 0 && state.edge.addresses !== undefined) return true;
   if (touched.cells.size > 0 && chosenEdgeHosts(state).some((cellId) => touched.cells.has(cellId)))
     return true;

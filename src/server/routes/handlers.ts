@@ -73,7 +73,7 @@ const changeRoute: Handler<'changeRoute'> = async (context, { body }, call) => {
   });
 };
 
-/** Routes with the same text get the same answer from `admitRoute`, so one question is enough for them. */
+/** Routes with the same key get the same result from `admitRoute`, so one call covers them all. */
 export const admissionOf = ({ listen, host }: RoutePlace): string => `${listen} ${host === undefined}`;
 
 export async function admitRoute(

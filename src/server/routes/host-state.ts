@@ -1,4 +1,4 @@
-/** How far an edge host serves the newest list of routes. */
+/** Determines whether an edge host is serving the latest routes. */
 
 import type { EdgeView } from '../../api/routes/edge-routes.ts';
 import type { EdgeGap } from '../../api/routes/edge-shapes.ts';
@@ -31,7 +31,7 @@ export function hostState(state: ClusterState, cellId: CellId, report: EdgeRepor
 export const tooOld =
   'a route is disabled on this host because its options require a newer Skep version. Run: skep upgrade';
 
-/** The host closes them without knowing why: see `closedForOlder`. */
+/** Routes that an older host disables without knowing why. See `closedForOlder`. */
 function unknownRoutes({ cells, edge }: ClusterState, cellId: CellId): EdgeGap[] {
   if (cellKnows(cells.get(cellId)?.value, capabilities.routeOptions)) return [];
   return [...edge.routes].flatMap(([route, { value }]) =>
@@ -39,7 +39,7 @@ function unknownRoutes({ cells, edge }: ClusterState, cellId: CellId): EdgeGap[]
   );
 }
 
-/** Release 0.1.0 tells them only as troubles of its host. */
+/** Release 0.1.0 reports gaps only as host problems. */
 const gapsOfOlderHost = (state: ClusterState, cellId: CellId): EdgeGap[] =>
   (state.cells.get(cellId)?.value.troubles ?? []).flatMap((problem): EdgeGap[] => {
     if (problem.code === 'network.proxy') return [{ reason: hostProblemText(problem).what }];
@@ -48,7 +48,7 @@ const gapsOfOlderHost = (state: ClusterState, cellId: CellId): EdgeGap[] =>
       : [];
   });
 
-/** For the plan of an update. A HAProxy that runs on without its agent knows only the old instances. */
+/** Warnings for an update plan. HAProxy keeps running without its agent, but knows only the old instances. */
 export function awayEdgeWarnings(state: ClusterState, guid: ProcessGuid): string[] {
   const away = state.edge.routesTo.has(guid) ? edgeHosts(state).filter((one) => !state.cells.has(one)) : [];
   return away.map(

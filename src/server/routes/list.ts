@@ -1,4 +1,4 @@
-/** What the servers tell one host about routes. */
+/** Builds the route list that servers send to a host. */
 
 import { closedForOlder, type EdgeList } from '../../api/routes/edge-shapes.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
@@ -8,7 +8,7 @@ import { edgeCertificates } from '../../store/core/route-certificates.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { addressDuties } from './addresses.ts';
 
-/** Servers with the same state must make the same text of it, so every list in it is sorted. */
+/** Every list is sorted, so servers with the same state produce identical output. */
 export function edgeListOf(state: ClusterState, cellId: CellId): EdgeList {
   const addresses = addressDuties(state, cellId);
   if (!chosenEdgeHosts(state).includes(cellId))
@@ -31,7 +31,9 @@ export function isLiving(state: ClusterState, guid: ProcessGuid): boolean {
   return lrp !== undefined && lrp.removedAt === undefined;
 }
 
-/** The other targets take the share of a removed LRP. Without others, the error page names it. */
+/**
+ * Drops removed LRPs so the other targets take their share. If none remain, keeps them so the error page can name them.
+ */
 export function served(state: ClusterState, { v: _v, at: _at, by: _by, ...route }: Route): RouteSpec {
   const targets = route.targets.filter(({ guid }) => isLiving(state, guid));
   return targets.some(({ weight }) => weight > 0) ? { ...route, targets } : route;

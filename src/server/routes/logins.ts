@@ -1,4 +1,4 @@
-/** Which login services an application may name. */
+/** Restricts which forward auth services an application may use. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { withPort } from '../../model/address.ts';
@@ -11,7 +11,7 @@ import { containerPortsOf } from './ports.ts';
 const placeOf = (login: ForwardAuth | undefined): string =>
   login === undefined ? '' : `${withPort(login.guid, login.port)}${login.path}`;
 
-/** Whether every client can ask the login service already. */
+/** Whether the auth endpoint is already reachable through a public route. */
 function isPublic({ edge }: ClusterState, { guid, port, path }: ForwardAuth): boolean {
   const leadsThere = (route: RouteSpec): boolean =>
     route.targets.some((one) => one.guid === guid && one.port === port && one.weight > 0) &&
@@ -24,8 +24,8 @@ function isPublic({ edge }: ClusterState, { guid, port, path }: ForwardAuth): bo
 }
 
 /**
- * Clients see the answers of a login service. So a file may name only one that it can reach anyway: its own, one on a
- * network that it has joined, or one with an open route. What an operator has set by `skep route` stays.
+ * Clients see an auth service's responses, so a Compose file may use only one that it can already reach: its own, one
+ * on a shared network or one with a public route. Settings made with `skep route` stay allowed.
  */
 export function refuseForeignLogins(state: ClusterState, spec: ApplicationSpec): void {
   const networks = spec.services.flatMap(({ lrp }) => lrp.networks?.map(({ name }) => name) ?? []);

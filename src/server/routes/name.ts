@@ -1,4 +1,4 @@
-/** Reads the name of a route as people type or paste it. */
+/** Parses a route name as users type or paste it. */
 import { domainToASCII } from 'node:url';
 import type { RoutePlace } from '../../api/routes/route-change.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -16,7 +16,7 @@ const wrong = (text: string, why: string, hint = forms): SkepError =>
     hint,
   });
 
-/** What a client asks for. Its path may be any. */
+/** Parses a URL that a client might request, allowing any path. */
 export function parseVisit(text: string): RoutePlace {
   const [, scheme, typed, port, path = ''] = parts.exec(text.trim()) ?? [];
   if (typed === undefined) throw wrong(text, 'is not a valid route name');
@@ -49,7 +49,7 @@ export function parseRouteName(text: string): RoutePlace {
   );
 }
 
-/** As the edge hosts choose: the exact host before a wildcard, then the longest path. */
+/** Matches as the edge hosts do: exact hostname before wildcard, then longest path. */
 export function routeFor({ edge }: ClusterState, { host = '', path, listen }: RoutePlace): Route | undefined {
   const asked = /[*$]$/.test(path) ? path : `${path || '/'}$`;
   const fitting = [...edge.routes.values()]

@@ -12,7 +12,7 @@ import { edgeSettingsSchema, routeSchema } from '../../model/route.ts';
 import { edgeSettingsKey, presenceKey, routeKey, settingsKey } from '../../store/core/keys.ts';
 import { requestsForCell } from './open-requests.ts';
 
-/** Two edge hosts, and a route to `web`. `ages` has the oldest request on each host that answers. */
+/** Two edge hosts and a route to `web`. `ages` holds the age of each responding host's oldest request. */
 function fixture() {
   const clock = virtualClock();
   const replica = stateReplica({
@@ -46,7 +46,7 @@ function fixture() {
   return { replica, ages, asked, ask, isOpen };
 }
 
-test('only a request from before the stop counts, on whichever edge host it is', async () => {
+test('waits only for requests that started before the stop, on any edge host', async () => {
   const { ages, isOpen } = fixture();
   ages['a'] = 7_000;
   expect(await isOpen()).toBe(false);
@@ -54,7 +54,7 @@ test('only a request from before the stop counts, on whichever edge host it is',
   expect(await isOpen()).toBe(true);
 });
 
-test('an edge host that does not tell may have a request, until it is lost', async () => {
+test('assumes an unresponsive edge host has open requests until it is marked as lost', async () => {
   const { replica, ages, ask, isOpen } = fixture();
   ages['b'] = undefined;
   expect(await ask('web')).toEqual({ isOpen: true, waitMs: 60_000 });
@@ -62,7 +62,7 @@ test('an edge host that does not tell may have a request, until it is lost', asy
   expect(await isOpen()).toBe(false);
 });
 
-test('a service behind another one waits too, but only in an application, and while it is not the last', async () => {
+test('a downstream service also waits, but only within an application and if another instance is ready', async () => {
   const { replica, ages, asked, isOpen } = fixture();
   ages['a'] = 20_000;
   const applications = replica.state.applications as Map<string, unknown>;
@@ -75,7 +75,7 @@ test('a service behind another one waits too, but only in an application, and wh
   expect(await isOpen('api')).toBe(false);
 });
 
-test('instances that stop together share one question, and the setting ends their wait', async () => {
+test('instances stopping together share one query, and requestWaitSeconds limits their wait', async () => {
   const { replica, ages, asked, ask } = fixture();
   ages['a'] = 20_000;
   const open = { isOpen: true, waitMs: 60_000, count: 3 };
@@ -85,7 +85,7 @@ test('instances that stop together share one question, and the setting ends thei
   expect(await ask('web')).toEqual({ isOpen: false, waitMs: 10_000 });
 });
 
-test('a login service waits for the checks that are under way', async () => {
+test('a forward auth service waits for in-flight checks', async () => {
   const { replica, ages, isOpen } = fixture();
   ages['a'] = 20_000;
   const targets = [{ guid: 'api', port: 80 }];

@@ -1,6 +1,6 @@
 /**
- * Tells a cell whether an instance that must stop may still work on a request of a route. The cell sees only
- * connections. The edge hosts know which of them carry a request, and which are idle or never end.
+ * Tells a cell whether a stopping instance may still be handling routed requests. The cell sees only connections; the
+ * edge hosts know which carry a request and which are idle or long-lived.
  */
 
 import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
@@ -13,15 +13,15 @@ import type { Replica } from '../../store/replica.ts';
 import { askCells, toEach } from '../ask-cell.ts';
 import type { CellContext } from '../cell-report.ts';
 
-/** HAProxy tells ages in whole seconds, and sends requests over a connection that it has for another half second. */
+/** HAProxy reports ages in whole seconds, and may reuse an existing connection for another half second. */
 const slackMs = 2_000;
-/** When many instances stop together, they share the answers of the edge hosts for so long. */
+/** How long edge host responses are cached, so instances that stop together share them. */
 const sharedMs = 500;
 const deadlineMs = 3_000;
 
 interface Look {
   readonly at: number;
-  /** Undefined for a host that does not tell. */
+  /** Undefined for a host that did not respond. */
   readonly answers: Promise<(OpenRequests | undefined)[]>;
 }
 const looks = new WeakMap<Replica, Look>();
@@ -43,13 +43,13 @@ export async function requestsForCell(
     .flatMap((answer) => answer?.open ?? [])
     .filter((one) => guids.has(one.guid) && one.ageMs >= leastAgeMs)
     .reduce((sum, one) => sum + one.count, 0);
-  // Who does not tell may have such a request.
+  // An unresponsive host may have open requests.
   return all.includes(undefined) ? { isOpen: true, waitMs } : { isOpen: count > 0, waitMs, count };
 }
 
 /**
- * The LRPs whose requests may be at this one. In an application a request continues from service to service. Those of
- * other services count only while another instance is ready, because a database must not be away for longer than needed.
+ * Returns the routed LRPs whose requests may have reached this one, since requests pass between an application's
+ * services. Others are included only while another instance is ready, so a database's downtime is not extended.
  */
 function routedTo(state: ClusterState, guid: ProcessGuid): ReadonlySet<string> {
   const domainOf = (one: ProcessGuid): string => state.desired.get(one)?.value.domain ?? '';
@@ -68,9 +68,9 @@ function look(context: Context): Look {
   const { replica, clock } = context;
   const last = looks.get(replica);
   if (last !== undefined && clock.monotonic() - last.at < sharedMs) return last;
-  // The answers serve other cells too, so only the deadline ends a question.
+  // Other cells share the responses, so only the deadline aborts the query.
   const { signal } = new AbortController();
-  // A host that is lost would hold every update up for as long as it is away.
+  // Skip lost hosts, which would delay every update until they return.
   const present = edgeHosts(replica.state).filter((cellId) => replica.state.cells.has(cellId));
   const answers = askCells(context, 'requests', toEach(present, {}), signal, deadlineMs).then((replies) => [
     ...replies.answers.map(({ answer }) => answer),

@@ -1,4 +1,4 @@
-/** The ports that routes need, on the edge hosts and in containers. Routes and LRPs must not take them from each other. */
+/** The ports that routes need on edge hosts and in containers, and checks against conflicts with LRPs. */
 
 import type { RoutePlace } from '../../api/routes/route-change.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -12,12 +12,12 @@ import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
 import { refuseListeners } from '../networking/listeners.ts';
 
-/** HAProxy has port 80 from the first route on, to tell that its host is alive. */
+/** HAProxy binds port 80 as soon as any route exists, to signal that its host is alive. */
 export const hostPortsOf = ({ listen = 443 }: RoutePlace): number[] => [80, listen];
 
 const isTcp = ({ protocol }: DesiredLrp['fixedPorts'][number]): boolean => protocol === undefined;
 
-/** Each with a route that needs it. Web routes come last, so that one of them is named for port 80. */
+/** Maps each port to a route that needs it. HTTP routes sort last, so that port 80 maps to one of them. */
 export const routedPorts = ({ edge }: ClusterState): Map<number, string> =>
   new Map(
     [...edge.routes]
@@ -25,7 +25,7 @@ export const routedPorts = ({ edge }: ClusterState): Map<number, string> =>
       .flatMap(([name, { value }]) => hostPortsOf(value).map((port) => [port, name] as const)),
   );
 
-/** @param routed as `routedPorts` gives them */
+/** @param routed the result of `routedPorts` */
 export const newPorts = (routed: ReadonlyMap<number, string>, place: RoutePlace): number[] =>
   hostPortsOf(place).filter((port) => !routed.has(port));
 
@@ -72,13 +72,16 @@ export function refuseLrpPorts(
 
 const lingerMs = 30_000;
 
-/** Skep's own HAProxy keeps its ports for a moment after its last route. If it is another one, the host says so later. */
+/**
+ * Skep's HAProxy holds its ports briefly after the last route is removed. If the listener is another HAProxy, the host
+ * reports it later.
+ */
 const mayLinger = ({ replica, clock }: ApiContext): boolean =>
   [...replica.state.events.values()].some(
     ({ type, at }) => (type === 'route.removed' || type === 'route.edge') && clock.now() - at < lingerMs,
   );
 
-/** Throws when an LRP or another program has one. Returns sentences about hosts that did not answer. */
+/** Throws if an LRP or another process uses one of the ports. Returns notes about hosts that did not respond. */
 export function refuseTaken(
   context: ApiContext,
   ports: readonly number[],
@@ -108,7 +111,7 @@ export function refuseTaken(
   );
 }
 
-/** Throws when an LRP asks for a port of routes. Returns a warning for one that it can have on other hosts. */
+/** Throws if an LRP requests a port that routes use. Only warns if the LRP can get it on a non-edge host. */
 export function refuseRoutedPorts(
   state: ClusterState,
   { guid, service, fixedPorts }: Pick<DesiredLrp, 'guid' | 'service' | 'fixedPorts'>,
@@ -134,7 +137,7 @@ export function refuseRoutedPorts(
   );
 }
 
-/** Throws when a change takes away the port that a route leads to. */
+/** Throws if a change removes a port that a route targets. */
 export function refuseLostPort(
   { edge }: ClusterState,
   before: DesiredLrp,

@@ -1,4 +1,4 @@
-/** The problems of public addresses, and of the logins and certificates of routes. */
+/** Problems with floating IPs, forward auth services and route certificates. */
 
 import type { AddressView } from '../../api/routes/address-routes.ts';
 import { certificateText } from '../../api/routes/certificate-view.ts';

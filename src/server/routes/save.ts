@@ -20,14 +20,14 @@ export const routesMaxChars = 2_000_000;
 
 export interface RouteRequest {
   readonly place: RoutePlace;
-  /** Returns the route as it shall be, or undefined for none. Throws a `SkepError` to refuse. */
+  /** Returns the desired route, or undefined to remove it. Throws a `SkepError` to reject the request. */
   readonly specOf: (before: Route | undefined, portsOf: PortsOf) => RouteSpec | undefined;
 }
 
 /** For each request: the route that is stored now, or why the request was refused. */
 export type RouteOutcome = Route | undefined | SkepError;
 
-/** A refused request holds up no other. */
+/** A rejected request does not block the others. */
 export function saveRoutes(
   context: ApiContext,
   call: Call,
@@ -35,7 +35,7 @@ export function saveRoutes(
 ): Promise<Written<RouteOutcome[]>> {
   const { state } = context.replica;
   const routed = routedPorts(state);
-  // Only a first route takes ports, so the others need not wait for each other.
+  // Only the first route on a port claims it, so later routes need not be serialized.
   const uniques = requests.flatMap(({ place }) => [
     place.host ?? routeName(place),
     ...newPorts(routed, place).map((port) => `${port}/tcp`),
@@ -61,10 +61,10 @@ export function saveRoutes(
   });
 }
 
-/** With the comma after it. */
+/** A route's serialized length, including the trailing comma. */
 const charsOf = (route: Route | undefined): number => (route ? JSON.stringify(route).length + 1 : 0);
 
-/** One write in the making. Each route is checked against the stored ones, and against those before it. */
+/** Builds one write. Each route is checked against the stored routes and earlier ones in the batch. */
 class Draft {
   readonly puts: Put[] = [];
   readonly deletes: string[] = [];
@@ -130,7 +130,7 @@ function changeText(spec: RouteSpec, before: Route | undefined): string {
   return [`routes to ${targetsText(spec)}${was}`, ...settings].join('; ');
 }
 
-/** On port 443, the edge hosts either answer TLS for a name or pass it on. */
+/** On port 443, the edge hosts either terminate TLS for a name or pass it through, never both. */
 export function refuseSameServerName(
   routes: ReadonlyMap<string, { readonly value: Route }>,
   route: RoutePlace & Pick<RouteSpec, 'https'>,

@@ -1,4 +1,4 @@
-/** Follows a request: from the name over the edge hosts and the certificate to the instances. */
+/** Traces a request through DNS, the edge hosts and the certificate to the instances. */
 
 import type { TraceStep } from '../../api/networking/service-shapes.ts';
 import { certificateText } from '../../api/routes/certificate-view.ts';
@@ -45,7 +45,7 @@ const traceRoute: Handler<'traceRoute'> = async (context, { query }, call) => {
       .filter(({ weight }) => weight > 0)
       .map((target) => targetSteps(context, record, target, call)),
   ]);
-  // Without its login service, no request gets as far as the instances.
+  // If the forward auth service is down, no request reaches the instances.
   const errors = loginProblem(state, record) === undefined ? errorSteps(route) : [];
   return { route, steps: [...(outage ? [{ ok: false, text: outage }] : []), ...steps.flat(), ...errors] };
 };

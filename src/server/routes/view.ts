@@ -53,7 +53,7 @@ function whyNoEdge(state: ClusterState): string | undefined {
   return `all routes are down because ${chosenEdgeHosts(state).join(', ')} cannot accept traffic. Choose other edge hosts: skep route edge ${able}`;
 }
 
-/** @param gaps of each edge host */
+/** @param gaps each edge host's gaps */
 function whyClosed(
   state: ClusterState,
   route: Route,
@@ -80,7 +80,7 @@ function total(parts: readonly Traffic[]): Traffic {
   return { rate, errorRate: sum((part) => part.errorRate), latencyMs, open: sum((part) => part.open) };
 }
 
-/** Sorts the reports once, for many routes. */
+/** Indexes the reports once, for reuse across many routes. */
 export function routeViewer(
   state: ClusterState,
   now: number,
@@ -185,7 +185,7 @@ export function loginProblem(state: ClusterState, { forwardAuth: login }: Route)
   return `all requests are denied: forward auth service ${login.guid} ${why}`;
 }
 
-/** The targets that get requests and cannot answer them. */
+/** Describes the targets that receive traffic but cannot serve it. */
 const targetProblems = (state: ClusterState, route: Route): string[] =>
   served(state, route).targets.flatMap((target) => {
     const { ready, wanted } = countsOf(state, target);

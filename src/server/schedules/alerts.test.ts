@@ -43,7 +43,7 @@ test('a missed run is one alert', async () => {
   expect(incidents()).toMatchObject([{ ...failed, title: 'job night was missed' }]);
 });
 
-test('a run without a place is one alert, when it gives up', async () => {
+test('an unschedulable run raises one alert when it times out', async () => {
   const { clock, incidents } = await atNight('03:00', 1_000_000);
   expect(incidents()).toEqual([]);
   clock.set(30 * minute);
@@ -53,7 +53,7 @@ test('a run without a place is one alert, when it gives up', async () => {
   ]);
 });
 
-test('what a new leader finds in the way does not explain the slots before its time', () => {
+test('does not blame a current obstacle for slots missed before the leader took over', () => {
   const since = Date.parse('2027-01-10T10:03:18Z');
   const { state } = look([raw(leaderKey, { server: 'a', since, raftTerm: 2 }), lrp('web', [{}])]);
   const job = { kind: 'in', service: 'web', args: ['true'] };

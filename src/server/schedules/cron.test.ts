@@ -1,4 +1,7 @@
-/** New times mean what they mean to Debian's cron. Stored ones keep their meaning until a person chooses. */
+/**
+ * Tests that new cron expressions follow Debian cron semantics, while stored ones keep their meaning until the user
+ * chooses.
+ */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -50,7 +53,7 @@ async function begin(name = 'night') {
   };
 }
 
-test('a new schedule has the days of cron', async () => {
+test('a new schedule runs on the same days as in cron', async () => {
   const { set, days, hints } = await begin();
   await set(firstSunday);
   expect([await days(), hints()]).toEqual([asInCron, []]);
@@ -59,7 +62,7 @@ test('a new schedule has the days of cron', async () => {
 test.each([
   [0, asBefore],
   [1, asInCron],
-])('a stored one keeps its days until somebody types choice %i of its problem', async (choice, chosen) => {
+])('a stored schedule keeps its days until the user applies suggested fix %i', async (choice, chosen) => {
   const { set, storeAsOlderRelease, days, hints } = await begin();
   await set('daily');
   await storeAsOlderRelease({ cron: firstSunday });
@@ -106,7 +109,7 @@ test('backups and drills follow the same rules', async () => {
   expect(hints()).toEqual([]);
 });
 
-test('BST is refused, and is a problem where it is stored', async () => {
+test('rejects the time zone BST, and reports a problem if it is already stored', async () => {
   const { set, storeAsOlderRelease, hints } = await begin();
   await expect(set('daily', 'BST')).rejects.toThrow('Asia/Dhaka');
   await set('daily');
@@ -115,13 +118,13 @@ test('BST is refused, and is a problem where it is stored', async () => {
   expect(hints()).toEqual([expect.stringContaining('skep schedule set night --time-zone Asia/Dhaka')]);
 });
 
-test('a command line in one word gets a warning', async () => {
+test('warns about a shell command passed as a single argument', async () => {
   const { set } = await begin();
   expect((await set('daily', 'UTC', ['dump > /x'])).notes).toEqual([expect.stringContaining('sh -c')]);
   expect((await set('daily', 'UTC', ['sh', '-c', 'dump > /x'])).notes).toEqual([]);
 });
 
-test('a plan refuses more schedules than the cluster takes', async () => {
+test('a plan rejects schedules beyond the cluster limit', async () => {
   const { world } = await begin();
   const schedules = Array.from({ length: 20 }, (_, at) => ({ name: `n${at}`, cron: 'daily' }));
   const services = Array.from({ length: 26 }, (_, at) => ({ ...buildService(`s${at}`), schedules }));

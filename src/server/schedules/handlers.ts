@@ -29,7 +29,7 @@ import { withRun } from './runs.ts';
 import { unclearTimesOf } from './unclear-times.ts';
 import { scheduleView } from './view.ts';
 
-/** A command inside an instance needs what `skep exec` needs. */
+/** Running a command inside an instance requires the same permission as `skep exec`. */
 export function authorizeJob({ caller }: Call, { kind }: Job): void {
   if (kind === 'in' && caller !== undefined) authorize(caller, 'console');
 }
@@ -49,7 +49,7 @@ const getSchedule: Handler<'getSchedule'> = async (context, { params: { name } }
   return scheduleView(state, schedule, context.clock.now());
 };
 
-/** A service of a Compose file may run as a sidecar. Throws for a name that means nothing. */
+/** Resolves the job's service, which may be a Compose service running as a sidecar. Throws if it is unknown. */
 function withKnownService(state: ClusterState, job: Job): Job {
   if (job.kind === 'image') return job;
   const lrp = state.desired.get(job.service)?.value;
@@ -71,7 +71,7 @@ const setSchedule: Handler<'setSchedule'> = async (context, { params: { name }, 
   const spec = specToStore({ ...given, job }, state.schedules.get(name)?.value);
   const now = context.clock.now();
   refuseUnusable(state, name, spec, now);
-  // What the first run would refuse in the night is refused now.
+  // Validate the task now rather than let the first run fail.
   if (job.kind !== 'in') await taskOfRun(context, { name, job }, name as TaskGuid, call.signal);
   const lacks = job.kind === 'like' ? specLike(state, { ...job, guid: name as TaskGuid }, now).notes : [];
   const check = (before: Schedule | undefined): void => {
@@ -124,7 +124,7 @@ const pauseSchedule: Handler<'pauseSchedule'> = (context, { params }, call) => {
   return changePause(context, params.name, pause, call);
 };
 
-/** On a schedule that is not paused, it says that the clock is right now, after it was ahead. */
+/** On an unpaused schedule, confirms that a clock that was ahead is now correct. */
 const resumeSchedule: Handler<'resumeSchedule'> = (context, { params }, call) => {
   const resume = (schedule: Schedule, now: number) => {
     authorizeJob(call, schedule.job);

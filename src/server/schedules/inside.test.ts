@@ -44,7 +44,7 @@ const stopped = { attempt: 'a', failureReason: 'shop_web/0 stopped before the co
 const cause = { code: 'task-cell-lost' } as const;
 
 test.each([stopped, { cause, failureReason: moveText(cause) }])(
-  'a run that never began gets another try within its window: $failureReason',
+  'retries a run that never started, within its window: $failureReason',
   async (how) => {
     const { world, at, open, results, fail } = await atThree();
     await fail(how);
@@ -65,7 +65,7 @@ test('a run that may have begun is not repeated', async () => {
   expect([results(), open()]).toEqual([['failed'], []]);
 });
 
-test('the plans of an update and of skep up name the job that they would end', async () => {
+test('update and skep up plans warn about a job that they would kill', async () => {
   const { world } = await atThree();
   const warning = expect.stringMatching(/^job night is running inside shop_web\/0.*skep task wait night-/);
   const body = { kind: 'update' as const, guid: 'shop_web', change: { memoryMb: 99 } };

@@ -1,4 +1,4 @@
-/** The jobs that run inside instances now. All of it is pure. */
+/** Pure helpers that find jobs running inside instances. */
 import { endedJobText } from '../../api/schedules/schedule-text.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';

@@ -1,4 +1,4 @@
-/** Makes the task of one run, from what the cluster has now. */
+/** Builds a run's task from the current cluster state. */
 import { requireSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { instanceName, type TaskGuid } from '../../model/ids.ts';
@@ -13,7 +13,7 @@ import { specLike } from '../workloads/task-like.ts';
 import { admitTask } from '../workloads/tasks.ts';
 import { instanceFor, noInstanceText, serviceFault } from './obstacles.ts';
 
-/** Throws why the job cannot run. */
+/** Throws if the job cannot run. */
 export async function taskOfRun(
   context: ApiContext,
   { name, job, timeLimitMs }: Pick<Schedule, 'name' | 'job' | 'timeLimitMs'>,
@@ -32,7 +32,7 @@ export async function taskOfRun(
   return { ...desireTask(admitTaskMounts(state, pinSecrets(state, admitted)), context.clock.now()), ...own };
 }
 
-/** It has its cell from the start, and takes no room there. */
+/** The task is preassigned to the instance's cell and reserves no resources. */
 function taskInside(
   state: ClusterState,
   job: Extract<Job, { kind: 'in' }>,

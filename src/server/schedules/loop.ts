@@ -1,6 +1,6 @@
 /**
- * Starts the runs of all schedules, and notes their results. It runs on the leader and decides from records alone, so
- * the next leader continues where this one died.
+ * The leader loop that starts scheduled runs and records their results. It works from records alone, so a new leader
+ * can resume.
  */
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -15,9 +15,9 @@ import { storeRuns } from './records.ts';
 import { settled, shortReason, taskOf, waitsAgain, withRun } from './runs.ts';
 import { dueSlots, nextSlots } from './slots.ts';
 
-/** How often a slot that waits looks at its obstacle. */
+/** How often a blocked slot is rechecked. */
 const waitingMs = 2_000;
-/** For so long a refusal that may pass is tried again, before the run fails with it. */
+/** How long transient errors are retried before the run fails. */
 const patienceMs = 30_000;
 
 export const scheduleRunner = leaderLoop({
@@ -34,12 +34,12 @@ export const scheduleRunner = leaderLoop({
       advanceAll(context, call),
 });
 
-/** One schedule that fails holds up no other. */
+/** A failing schedule does not block the others. */
 async function advanceAll(context: ApiContext, call: Call): Promise<Millis> {
   const { replica, clock, log } = context;
   let dueAt = Infinity;
   for (const name of replica.state.schedules.keys()) {
-    // The copy of the state may have been read anew meanwhile.
+    // The replica may have been reloaded in the meantime.
     const record = replica.state.schedules.get(name);
     if (record === undefined) continue;
     const now = clock.now();
@@ -79,7 +79,7 @@ async function advance(
   await storeRuns(context, { revision, next, news, task: begun?.task }, call);
 }
 
-/** False: the run still waits. */
+/** Returns false if the run must keep waiting. */
 async function beginAgain(
   context: ApiContext,
   { value: schedule, revision }: Versioned<Schedule>,
@@ -88,7 +88,7 @@ async function beginAgain(
 ): Promise<boolean> {
   const { state } = context.replica;
   const now = context.clock.now();
-  // The record of the instance may not show its end yet.
+  // The instance's record may not show its exit yet.
   const isEarly = Math.abs(now - (taskOf(state, schedule, old)?.firstCompletedAt ?? 0)) < waitingMs;
   if (isEarly || obstacleOf(state, schedule, now) !== undefined) return false;
   const { run, task } = await begin(context, schedule, old.at, call.signal);
@@ -97,7 +97,7 @@ async function beginAgain(
   return true;
 }
 
-/** A job that gets no task is a failed run. */
+/** If the task cannot be created, the run is recorded as failed. */
 async function begin(
   context: ApiContext,
   schedule: Schedule,

@@ -1,4 +1,4 @@
-/** Why a run cannot start now, and the instance for a job that runs inside one. All of it is pure. */
+/** Pure helpers that determine why a run cannot start, and which instance a job runs inside. */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -11,7 +11,7 @@ import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { taskOf } from './runs.ts';
 
-/** Why the job cannot run until somebody acts. A job that is only like a stopped service does run. */
+/** Returns why the job cannot run without intervention. A `like` job still runs when its service is stopped. */
 export function serviceFault(state: ClusterState, job: Job): string | undefined {
   if (job.kind === 'image') return undefined;
   const lrp = state.desired.get(job.service)?.value;
@@ -26,7 +26,7 @@ export function serviceFault(state: ClusterState, job: Job): string | undefined 
   return `its service ${job.service} ${lrp.autoscale === undefined ? 'is stopped' : 'is scaled to zero'}`;
 }
 
-/** A ready instance with the lowest index. One that is about to be replaced comes last. */
+/** Picks the ready instance with the lowest index, preferring those that are not being replaced. */
 export function instanceFor(state: ClusterState, service: ProcessGuid): ActualLrp | undefined {
   const all = [...(state.actual.get(service) ?? [])].sort(([a], [b]) => a - b);
   return (['ordinary', 'evacuating'] as const)
@@ -38,7 +38,7 @@ export function instanceFor(state: ClusterState, service: ProcessGuid): ActualLr
     });
 }
 
-/** A task that Skep has ended counts as over at once, but its process gets time to stop. */
+/** A task that Skep cancels is marked finished immediately, but its process gets time to stop. */
 const stoppingMs = defaults.stopGraceMs + 5_000;
 
 function mayStillRun(state: ClusterState, schedule: Schedule, run: Run, now: Millis): boolean {
@@ -52,7 +52,7 @@ type Obstacle = { readonly reason: string } & Pick<Run, 'blockedBy'>;
 
 export const noInstanceText = (service: ProcessGuid): string => `${service} has no ready instance`;
 
-/** What a run can wait for. */
+/** Returns the temporary obstacle that a run must wait for, if any. */
 export function obstacleOf(state: ClusterState, schedule: Schedule, now: Millis): Obstacle | undefined {
   const { job, overlap, runs } = schedule;
   const open = runs.filter((run) => mayStillRun(state, schedule, run, now));
@@ -67,7 +67,9 @@ export function obstacleOf(state: ClusterState, schedule: Schedule, now: Millis)
   return isNextInUpdate(state, instance) ? { reason: `${job.service} is being updated` } : undefined;
 }
 
-/** An update will replace it soon. One that waits for an operator may take days, so it does not count. */
+/**
+ * Whether an update will soon replace the instance. Updates awaiting an operator are ignored, since they may take days.
+ */
 function isNextInUpdate(state: ClusterState, { guid, definition = 1 }: ActualLrp): boolean {
   const rollout = activeRollout(state, guid);
   if (rollout === undefined || ['paused', 'canary'].includes(phaseOf(rollout))) return false;

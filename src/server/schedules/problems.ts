@@ -22,7 +22,7 @@ export function scheduleProblems(state: ClusterState, now: Millis): FoundProblem
   ];
 }
 
-/** When its service is gone, the tasks of its runs still know the application. */
+/** If the service is gone, falls back to the domain of the runs' tasks. */
 function applicationOf(state: ClusterState, schedule: Schedule): string | undefined {
   const { application, job, runs } = schedule;
   return (
@@ -50,7 +50,7 @@ function failureOf(state: ClusterState, schedule: Schedule): FoundProblem | unde
   });
 }
 
-/** Its next run will fail or not start, and the night is a bad time to learn that. */
+/** Warns in advance that the next run will fail or not start. */
 function blockOf(state: ClusterState, schedule: Schedule, now: Millis): FoundProblem | undefined {
   const { name, job, paused } = schedule;
   if (paused !== undefined) return undefined;

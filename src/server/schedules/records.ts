@@ -1,4 +1,4 @@
-/** Finds a schedule, and says what to write when it gets new runs or settings. */
+/** Reads schedules and stores their runs and settings. */
 
 import { calendarToStore, nextRun } from '../../api/schedules/calendar.ts';
 import { runText, scheduleText } from '../../api/schedules/schedule-text.ts';
@@ -36,7 +36,7 @@ export const maxTries = 5;
 export const changedMeanwhile = (name: string): SkepError =>
   new SkepError('ResourceConflict', `schedule ${name} was modified concurrently`, { hint: 'try again' });
 
-/** The schedule as a majority has it. This server's copy then has the tasks of its runs, too. */
+/** Reads the schedule from a quorum, and waits until the replica has its runs' tasks. */
 export async function latestSchedule(context: ApiContext, name: string, signal: AbortSignal) {
   const record = await readBeforeWrite(context, scheduleKey(name), signal);
   const value = decodeRecord('schedule', record);
@@ -46,19 +46,19 @@ export async function latestSchedule(context: ApiContext, name: string, signal: 
 }
 
 interface RunsChange {
-  /** Of the record from which `next` was made. */
+  /** The revision of the record that `next` is based on. */
   readonly revision: number;
   readonly next: Schedule;
-  /** Each gets a line in the event log. */
+  /** Runs to record in the event log. */
   readonly news: readonly Run[];
   readonly task?: Task | undefined;
-  /** The task of the same slot that never began. */
+  /** An earlier task for the same slot that never started. */
   readonly replaces?: TaskGuid | undefined;
 }
 
 /**
- * Stores the runs and the task of the newest one in one transaction. So a slot gets one task or none. The result is
- * false when the record has changed meanwhile, and nothing was written.
+ * Stores the runs and the newest run's task in one transaction, so a slot gets at most one task. Returns false without
+ * writing if the record changed concurrently.
  */
 export function storeRuns(context: ApiContext, change: RunsChange, call: Call): Promise<Written<boolean>> {
   const { revision, next, news, task, replaces } = change;
@@ -67,7 +67,7 @@ export function storeRuns(context: ApiContext, change: RunsChange, call: Call): 
     if (record?.revision !== revision || taken !== undefined) return { result: false };
     const { runs, surplus } = trimmed(context.replica.state, next);
     const lines = news.map((run) =>
-      // Nobody asked for a start by the clock. So it is not in the audit, and a full event log may drop it.
+      // A scheduled start has no actor, so it is left out of the audit log and a full event log may drop it.
       putEvent(context, run.result === undefined && run.by === undefined ? {} : call, {
         type: run.result === undefined ? 'schedule.started' : 'schedule.failed',
         subject: next.name,
@@ -94,7 +94,7 @@ export function refuseTooMany({ schedules }: ClusterState, added: number): void 
   throw new SkepError('TooLarge', message, { hint: 'remove unused schedules first: skep schedule rm NAME' });
 }
 
-/** Throws when the cluster could never run it. */
+/** Throws if the cluster could never run the schedule. */
 export function refuseUnusable(state: ClusterState, name: string, spec: ScheduleSpec, now: number): void {
   refuseUnclearZone(spec.timeZone, state.schedules.get(name)?.value.timeZone);
   refuseOlderHosts(state, capabilities.schedules);
@@ -109,13 +109,13 @@ export function refuseUnusable(state: ClusterState, name: string, spec: Schedule
 interface Setting {
   readonly name: string;
   readonly spec: ScheduleSpec;
-  /** Absent: it stays as it is. */
+  /** If omitted, the current value is kept. */
   readonly application?: string;
   /** Throws when the stored schedule must not be replaced. */
   readonly check: (before: Schedule | undefined) => void;
 }
 
-/** Other times count from now on, so that a change starts no run for the past. */
+/** Changed times apply from now on, so they never trigger a run for a past slot. */
 export function storeSchedule(context: ApiContext, setting: Setting, call: Call): Promise<Written<Schedule>> {
   const { name, spec, check } = setting;
   return write(context, call, [scheduleKey(name)], ([record]) => {
@@ -142,7 +142,7 @@ export function storeSchedule(context: ApiContext, setting: Setting, call: Call)
   });
 }
 
-/** Its open runs continue as ordinary tasks, and are the result. */
+/** Returns the unfinished runs, which continue as ordinary tasks. */
 export async function deleteSchedule(
   context: ApiContext,
   name: string,

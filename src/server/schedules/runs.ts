@@ -1,4 +1,4 @@
-/** The runs in the record of a schedule: how they ended, and which of them stay. All of it is pure. */
+/** Pure helpers for a schedule's run history: results and retention. */
 
 import { nextRun } from '../../api/schedules/calendar.ts';
 import { taskFailureText } from '../../api/workloads/crash-text.ts';
@@ -12,13 +12,16 @@ const reasonMaxChars = 400;
 
 export const shortReason = (text: string): string => clipped(text, reasonMaxChars);
 
-/** Undefined: it has none any more. Somebody may have given its name to another task. */
+/** Returns undefined if the task was deleted or an unrelated task reused its name. */
 export function taskOf({ tasks }: ClusterState, { name }: Schedule, run: Run): Task | undefined {
   const task = run.task && tasks.get(run.task)?.value;
   return task?.schedule === name ? task : undefined;
 }
 
-/** Its instance was gone before the command began, as after a reboot. The slot waits for the next one, within its window. */
+/**
+ * True if the instance stopped before the command started, as in a reboot. The slot then waits for another instance,
+ * within its window.
+ */
 export function waitsAgain(state: ClusterState, schedule: Schedule, run: Run, now: Millis): boolean {
   const { cron, timeZone, paused, startWithinMs } = schedule;
   const task = run.result === undefined && run.by === undefined ? taskOf(state, schedule, run) : undefined;
@@ -26,7 +29,7 @@ export function waitsAgain(state: ClusterState, schedule: Schedule, run: Run, no
   return now - run.at <= startWithinMs && now < (nextRun({ schedule: cron, timeZone }, run.at) ?? Infinity);
 }
 
-/** The run with the result of its task. The same object while there is nothing new. */
+/** Returns the run with its task's result, or the same object if nothing changed. */
 export function settled(state: ClusterState, schedule: Schedule, run: Run, now: Millis): Run {
   if (run.result !== undefined) return run;
   const task = taskOf(state, schedule, run);
@@ -52,7 +55,7 @@ function failureOf(task: Task): string {
   return taskFailureText(task);
 }
 
-/** Slots that are missed one after the other for one reason share an entry. */
+/** Consecutive slots missed for the same reason share one entry. */
 export function withRun(runs: readonly Run[], run: Run): Run[] {
   const [last, ...older] = runs;
   const isSame = last?.result === 'missed' && run.result === 'missed' && last.reason === run.reason;
@@ -64,7 +67,7 @@ function newest(runs: readonly Run[], keep: { readonly newest: number; readonly 
   return runs.filter((run, place) => place < keep.newest || run.result === undefined || bad.includes(run));
 }
 
-/** The runs that stay, and the tasks whose logs go. */
+/** Returns the runs to keep, and the tasks to delete along with their logs. */
 export function trimmed(state: ClusterState, schedule: Schedule): { runs: Run[]; surplus: TaskGuid[] } {
   const runs = newest(schedule.runs, scheduleLimits.runs);
   const hasTask = (run: Run): boolean => run.task !== undefined;

@@ -62,7 +62,7 @@ async function begin(at = '2027-01-10T00:00') {
       }
       await clock.advance(1_000);
     },
-    /** The oldest first, in UTC. */
+    /** Run history, oldest first, in UTC. */
     history: () =>
       runs()
         .map(({ at, until, result = 'open' }) => `${time(at)}${until ? `..${time(until)}` : ''} ${result}`)
@@ -72,7 +72,7 @@ async function begin(at = '2027-01-10T00:00') {
 }
 
 describe('slots', () => {
-  test('each gets one task with what the service has then, also under a new leader', async () => {
+  test("each slot gets one task from the service's current definition, even after a leader change", async () => {
     const { world, add, at, end, tasks, history } = await begin();
     await add('0 3 * * *');
     await at('2027-01-10T02:59:00');
@@ -102,7 +102,7 @@ describe('slots', () => {
     expect(history()).toEqual([`${slot} succeeded`]);
   });
 
-  test('after an outage only the newest one runs, and only within its window', async () => {
+  test('after an outage, runs only the latest slot and only within its window', async () => {
     const { add, at, end, history, problems } = await begin();
     await add('0 3 * * *');
     await at('2027-01-13T03:50');
@@ -118,7 +118,7 @@ describe('slots', () => {
     ]);
   });
 
-  test('a clock that goes back repeats none', async () => {
+  test('does not repeat a slot when the clock goes back', async () => {
     const { add, at, end, history } = await begin();
     await add('0 3 * * *');
     for (const time of ['03:00', '02:58', '03:00']) {
@@ -128,7 +128,7 @@ describe('slots', () => {
     expect(history()).toEqual(['01-10T03:00 succeeded']);
   });
 
-  test('a clock that was years ahead is a problem, until somebody says that it is right now', async () => {
+  test('reports a clock that was years ahead until the schedule is resumed', async () => {
     const { world, add, at, end, history, problems } = await begin();
     await add('* * * * *');
     await at('2037-01-10T00:00');
@@ -141,7 +141,7 @@ describe('slots', () => {
     expect([history().at(-1), problems()]).toEqual(['01-10T01:01 open', []]);
   });
 
-  test('a restored store does not run what may have run since its backup', async () => {
+  test('after a restore, skips slots that may have run since the backup', async () => {
     const { world, add, at, runs, tasks } = await begin();
     await add('0 3 * * *');
     const restored = {
@@ -159,7 +159,7 @@ describe('slots', () => {
     ]);
   });
 
-  test('one waits for the earlier run, and is missed when the next is due', async () => {
+  test('a slot waits for the previous run, and is missed when the next is due', async () => {
     const { world, add, at, end, history, runs } = await begin();
     await add('* * * * *');
     for (const time of ['00:01', '00:02', '00:03']) await at(`2027-01-10T${time}`);
@@ -170,14 +170,14 @@ describe('slots', () => {
     expect(history()).toEqual(['01-10T00:01 succeeded', '01-10T00:02 missed', '01-10T00:03 open']);
   });
 
-  test('runs overlap when that is wanted, ten at most', async () => {
+  test('allows up to ten overlapping runs when overlap is enabled', async () => {
     const { add, at, tasks } = await begin();
     await add('* * * * *', { overlap: true });
     for (let minute = 10; minute < 23; minute++) await at(`2027-01-10T00:${minute}`);
     expect(tasks().filter(isOpenTask)).toHaveLength(10);
   });
 
-  test('neither a pause nor other times start a run for the past', async () => {
+  test('resuming or changing the times does not run past slots', async () => {
     const { world, add, at, history } = await begin();
     await add('0 3 * * *');
     await world.call('pauseSchedule', { params });
@@ -191,7 +191,7 @@ describe('slots', () => {
 });
 
 describe('results', () => {
-  test('a failure is a problem of the schedule and not of its task, until a run succeeds', async () => {
+  test('reports a failure on the schedule rather than its task, until a run succeeds', async () => {
     const { world, add, at, end, problems } = await begin();
     await add('0 3 * * *');
     await at('2027-01-10T03:00');
@@ -216,7 +216,7 @@ describe('results', () => {
     expect(tasks().map(({ guid }) => guid.slice(-4, -2))).toEqual(['01', '26', '27', '28', '29', '30']);
   });
 
-  test('a run that finds no place says why, and fails in the end', async () => {
+  test('an unschedulable run shows the reason and eventually fails', async () => {
     const { world, add, at, problems } = await begin();
     await add('0 3 * * *', { job: { kind: 'image', task: { image: 'big', memoryMb: 99_999 } } });
     await at('2027-01-10T03:00');
@@ -227,7 +227,7 @@ describe('results', () => {
     expect(problems()).toEqual([expect.stringMatching(/failed: it could not be scheduled: .*memory/)]);
   });
 
-  test('a service that is stopped or gone is named before the slot and at the slot', async () => {
+  test("reports a stopped or removed service before the slot and in the run's result", async () => {
     const { world, add, at, problems, runs } = await begin();
     await add('0 3 * * *', { job: inside });
     await world.call('updateLrp', { params: { guid: 'shop_web' }, body: { instances: 0 } });
@@ -265,11 +265,11 @@ describe('refusals', () => {
       { job: { kind: 'image', task: { image: 'x', secrets: [{ name: 'pw' }] } } },
       'secret "pw" not found',
     ],
-  ])('%s %j', async (cron, more, words) => {
+  ])('rejects %s %j', async (cron, more, words) => {
     await expect((await begin()).add(cron, more)).rejects.toThrow(words);
   });
 
-  test('a name that is taken, and a change of what has changed meanwhile', async () => {
+  test('rejects a duplicate name and a concurrent modification', async () => {
     const { add } = await begin();
     await add('hourly');
     await expect(add('daily')).rejects.toThrow('already exists');
@@ -278,7 +278,7 @@ describe('refusals', () => {
     );
   });
 
-  test('a job inside an instance needs the right console, except to be paused or removed', async () => {
+  test('a job inside an instance requires the console role, except to pause or remove it', async () => {
     const { world, add } = await begin();
     const body = { cron: 'hourly', job: inside, replace: true };
     await add('hourly', body);
@@ -293,7 +293,7 @@ describe('refusals', () => {
     await world.call('removeSchedule', { params }, operator);
   });
 
-  test('a job inside an instance waits for the upgrade of an older cell', async () => {
+  test('rejects a job inside an instance until older cells are upgraded', async () => {
     const { world, add } = await begin();
     await world.server.put(
       presenceKey('old' as CellId),
@@ -303,7 +303,7 @@ describe('refusals', () => {
   });
 });
 
-test('its secrets and volumes count as used, each run gets the newest version, and viewers see no value', async () => {
+test("a schedule's secrets and volumes are in use, runs get the latest secret version, and viewers see no values", async () => {
   const { world, add, at, tasks } = await begin();
   const set = (value: string) =>
     world.call('setSecret', { params: { name: 'pw' }, body: { base64: btoa(value) } });

@@ -1,4 +1,4 @@
-/** Decides what becomes of the slots of a schedule that are due. All of it is pure. */
+/** Pure logic that decides whether a schedule's due slots are run or missed. */
 
 import { type Calendar, lastRun, nextRun } from '../../api/schedules/calendar.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -8,7 +8,7 @@ import { obstacleOf } from './obstacles.ts';
 
 export const calendarOf = ({ cron, timeZone }: ScheduleSpec): Calendar => ({ schedule: cron, timeZone });
 
-/** The loop and open lists ask all the time. */
+/** Cached, because the loop and live views call this constantly. */
 const known = new WeakMap<Schedule, readonly Millis[]>();
 
 /** The next three slots that were neither run nor missed. */
@@ -25,16 +25,16 @@ export function nextSlots(schedule: Schedule): readonly Millis[] {
 }
 
 export interface Due {
-  /** The oldest first. */
+  /** Oldest first. */
   readonly missed: readonly Run[];
-  /** The slot that is to run now. */
+  /** The slot to run now. */
   readonly slot?: Millis;
 }
 
 const restoredReason = 'the cluster was restored, and this run may already have taken place';
 const lateReason = 'the cluster had no leader at the time, or the clock jumped';
 
-/** Only the newest slot may run, so a long outage starts no burst of runs. It waits for an obstacle within its window. */
+/** Only the latest slot may run, so a long outage causes no burst of runs. If blocked, it waits within its window. */
 export function dueSlots(state: ClusterState, schedule: Schedule, now: Millis): Due {
   const [first] = nextSlots(schedule);
   if (first === undefined || first > now) return { missed: [] };
@@ -60,7 +60,7 @@ export function dueSlots(state: ClusterState, schedule: Schedule, now: Millis): 
   const obstacle = obstacleOf(state, schedule, now);
   const isLate = now - newest > schedule.startWithinMs;
   const end = isLate ? newest : newest - 1;
-  // The present obstacle does not explain the slots whose time had run out before this leader began.
+  // Do not blame the current obstacle for slots that expired before this leader took over.
   const ledSince = Math.min(state.leader?.value.since ?? 0, now);
   if (ledSince > done) {
     const replaced = (lastRun(calendar, done, ledSince) ?? done) - 1;

@@ -1,4 +1,7 @@
-/** Stored times of jobs, backups and drills that Skep would no longer store so. They hold until a person chooses. */
+/**
+ * Finds ambiguous cron expressions and time zones stored for jobs, backups and drills. They keep their meaning until
+ * the user chooses one.
+ */
 
 import { type Calendar, twoMeanings } from '../../api/schedules/calendar.ts';
 import { isUnclearZone, resolveZone } from '../../api/schedules/time-zone.ts';
@@ -10,7 +13,7 @@ import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { calendarOf } from './slots.ts';
 
-/** What somebody types to set the times, or the zone. */
+/** Builds the commands that set the schedule or the time zone. */
 type Setters = Readonly<Record<keyof Calendar, (text: string, value: string) => Way>>;
 
 function choiceOf({ schedule, timeZone }: Calendar, set: Setters): Sentence | undefined {

@@ -1,4 +1,4 @@
-/** Each plan that changes the password of a database with data says that the database keeps its old one. */
+/** Tests that plans warn when a password change will not apply to an initialized database. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -37,7 +37,7 @@ test.each([
       secrets: [secret],
     },
   ],
-])('a secret as %s', async (_name, lrp) => {
+])('warns about changing a secret used as %s', async (_name, lrp) => {
   const world = await ApplicationWorld.begin();
   const shop = (value: string, memoryMb = 64) =>
     buildShop([buildService('db', { ...lrp, memoryMb })], { secrets: [buildSecret('shop_pw', value)] });

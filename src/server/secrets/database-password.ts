@@ -1,4 +1,6 @@
-/** A database reads its password only when it creates its data. A new value then reaches its clients, and locks them out. */
+/**
+ * Database images read their password only on initialization. A new value reaches only the clients, and locks them out.
+ */
 import type { Revision } from '../../model/application-record.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { isWithin } from '../../model/host-mounts.ts';
@@ -31,7 +33,7 @@ function usesFor(lrp: Defined, variable: string): KnownUse[] {
   });
 }
 
-/** '' when it has none. */
+/** Returns '' if no password is set. */
 const passwordOf = (lrp: Defined, variable: string): string =>
   [
     valueOf(lrp, variable) ?? '',
@@ -71,7 +73,7 @@ export function passwordWarnings(state: ClusterState, before: Defined, next: Des
   });
 }
 
-/** For the plan of `skep up`. After `skep down`, a service meets the data of the last revision. */
+/** For the `skep up` plan. After `skep down`, compares with the last revision, whose data remains. */
 export function applyPasswordWarnings(
   state: ClusterState,
   current: Revision | undefined,
@@ -83,7 +85,7 @@ export function applyPasswordWarnings(
   });
 }
 
-/** What a new version of the secret would mean for one of its users. */
+/** Returns the warning that a new version of the secret would cause for this LRP, if any. */
 export function passwordWarning(state: ClusterState, lrp: DesiredLrp, secret: Secret): string | undefined {
   const isUsed = (variable: string) =>
     usesFor(lrp, variable).some((use) => secretText(use) === secretText(secret));

@@ -1,4 +1,4 @@
-/** Sets, lists and removes secrets and files. secrets/updater.ts brings new versions to their LRPs. */
+/** Sets, lists and removes secrets and files. secrets/updater.ts rolls out new versions. */
 
 import type { RouteOutput } from '../../api/endpoints.ts';
 import { inUse } from '../../api/secrets/secret-text.ts';
@@ -70,7 +70,7 @@ export function refuseMoreSecrets({ secrets }: ClusterState, kind: SecretId['kin
 interface Storing extends Pick<SecretVersion, 'origin'> {
   /** The earlier version that has this value. */
   readonly from: number | undefined;
-  /** The LRPs that do not get the new version by themselves. */
+  /** The LRPs that do not get the new version automatically. */
   readonly skips:
     | ((needs: readonly Need[], number: number) => NonNullable<SecretVersion['skips']>)
     | undefined;
@@ -86,12 +86,12 @@ export async function storeSecret(
 ): Promise<RouteOutput<'setSecret'>> {
   const key = secretKey(id);
   const { state } = context.replica;
-  // This writes nothing. It reads as a write does, so it says soon when there is no majority.
+  // Read through `write`, which fails fast without quorum. Nothing is written.
   const read = await write(context, call, [key], ([record]) => ({ result: decodeRecord('secret', record) }));
   const newest = read.result?.versions[0].number;
   if (newest === undefined) refuseMoreSecrets(state, id.kind, 1);
   const value = await valueOf();
-  // A value whose key is lost cannot be compared. To set it again is the remedy.
+  // A value whose key is lost cannot be compared, and setting it again is the fix.
   const old = newest && (await readValue(context, id, newest, call.signal).catch(() => undefined));
   if (old && old.equals(value)) return { revision: read.revision, version: newest, isNew: false };
   const number = newest === undefined ? firstVersion(state, id) : newest + 1;

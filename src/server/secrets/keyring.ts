@@ -1,4 +1,4 @@
-/** What the API does with the keys of the secrets. It never sees one. */
+/** Keyring checks for the API, which never sees the encryption keys themselves. */
 import { SkepError } from '../../base/core/errors.ts';
 import { hasNewestKey, type Keyring, keyringSchema, noKeys } from '../../model/keyring.ts';
 import type { CallOptions } from '../../store/bbs.ts';

@@ -1,4 +1,4 @@
-/** A new secret repeats no one-shot service. The service gets a new definition, and uses that at its next run. */
+/** A new secret version does not rerun a one-shot service. The service gets a new definition for its next run. */
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -6,7 +6,7 @@ import { recordsOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { isApplying } from '../records/applications.ts';
 
-/** All their records change in one transaction. */
+/** Limited because all instance records change in one transaction. */
 const instancesMax = 50;
 
 export const instancesOf = (state: ClusterState, { guid }: DesiredLrp): ActualLrp[] =>
@@ -15,7 +15,7 @@ export const instancesOf = (state: ClusterState, { guid }: DesiredLrp): ActualLr
 export const hasEnded = ({ state, isFinal }: ActualLrp): boolean =>
   state === 'COMPLETED' || (state === 'CRASHED' && isFinal === true);
 
-/** How an LRP gets a new version. `later`: its run, or the apply that judges it, must end first. */
+/** Decides how an LRP gets a new version. `later` means its run or its deployment must finish first. */
 export function wayToNewVersion(
   state: ClusterState,
   lrp: DesiredLrp,

@@ -4,7 +4,7 @@ import { secretKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { decodeRecord, put, write } from '../write.ts';
 
-/** Notes that a person or a commit has given the newest value again. A person's claim stays. */
+/** Records that a user or a commit supplied the latest value again. A `person` origin is never overwritten. */
 export async function noteOrigin(
   context: ApiContext,
   call: Call,

@@ -34,7 +34,7 @@ interface Work extends SecretUser {
   readonly sidecars?: readonly (Work & { readonly name: string })[] | undefined;
 }
 
-/** Throws when a container could not get one of them. An empty list becomes none. */
+/** Throws if a secret or file cannot be provided to its container. Empty lists are omitted. */
 export function pinSecrets<T extends Work>(state: ClusterState, work: T): T {
   const { secrets = [], files = [], sidecars = [], ...rest } = work;
   if (secrets.length + files.length > 0)

@@ -1,4 +1,4 @@
-/** What servers do with secrets: whom they give a value, which versions they keep, and which updates they begin. */
+/** Tests secret access control, version retention and automatic updates. */
 import { beforeEach, expect, test } from 'vitest';
 import { buildActual, buildTask } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -47,8 +47,8 @@ async function run(secrets: SecretUse[] = [{ name: 'db' }], instances = 1): Prom
 }
 
 /**
- * One pass of a leader that knows nothing but the store.
- * @param volumes of the image; null: the cell is silent
+ * Runs one leader pass with no state other than the store.
+ * @param volumes the image's VOLUMEs, or null if the cell does not respond
  */
 function pass(volumes: string[] | null = []): Promise<void> {
   const { bbs, replica, signal } = fixture.api;
@@ -87,11 +87,11 @@ test('a cell gets only the versions that its instances and tasks name', async ()
   const task = { ...buildTask({ cellId: 'c-2' }), secrets: [{ name: 'db', version: 2 }] };
   await fixture.seed({ tasks: [task] });
   expect([await ask('c-1', 'db', 1), await ask('c-2', 'db', 2)]).toEqual(['one', 'two']);
-  // Its cell keeps the log of a failed task, and must hide the value in that.
+  // The cell keeps a failed task's log and needs the value to redact it.
   const failed = { ...task, state: 'COMPLETED', failed: true, attempt: 'a', createdAt: Date.now() } as const;
   await fixture.seed({ tasks: [failed] });
   expect(await ask('c-2', 'db', 2)).toBe('two');
-  // A secret that was removed and set again has other values under the same numbers.
+  // A secret that was removed and recreated reuses version numbers for different values.
   await fixture.seed({ tasks: [{ ...failed, createdAt: 1 }] });
   await expect(ask('c-2', 'db', 2)).rejects.toThrow('no version 2');
   await fixture.seed({ tasks: [{ ...failed, failed: false }] });
@@ -105,14 +105,14 @@ test('a cell gets only the versions that its instances and tasks name', async ()
   for (const asked of refused) await expect(ask(...asked)).rejects.toThrow('no instance or task on host');
 });
 
-test('older releases leave an LRP with secrets alone, and an older cell holds new versions up', async () => {
+test('stores an LRP with secrets as v2, and rejects new versions while an older cell is present', async () => {
   await run();
   expect((await fixture.api.bbs.read([desiredKey(guid)], fixture.api)).records[0]?.value).toContain('"v":2');
   await fixture.seed({ cells: ['old'] });
   await expect(set('two')).rejects.toThrow('host old is running an older Skep version');
 });
 
-test('another server begins the update, and a further version waits for its end', async () => {
+test('another server starts the update, and a later version waits for it to finish', async () => {
   await run();
   await set('two');
   expect(await user()).toMatchObject({ state: 'due' });
@@ -126,7 +126,7 @@ test('another server begins the update, and a further version waits for its end'
   expect(versions()).toEqual([3]);
 });
 
-test('an update that failed does not begin again, but the next version does', async () => {
+test('does not retry a failed update, but rolls out the next version', async () => {
   await run();
   await set('wrong');
   await pass();
@@ -144,7 +144,7 @@ test('an update that failed does not begin again, but the next version does', as
   expect(versions()).toEqual([3]);
 });
 
-test('no update deletes data, or begins while nobody knows whether it would', async () => {
+test('does not start an update that would lose data, or that cannot be checked for it', async () => {
   await run();
   await set('two');
   await expect(pass(null)).rejects.toThrow('no host reported');
@@ -156,7 +156,7 @@ test('no update deletes data, or begins while nobody knows whether it would', as
   });
 });
 
-test('a volume at the VOLUME of the image lets the update begin', async () => {
+test("starts the update if a volume is mounted at the image's VOLUME", async () => {
   const mounts = [{ kind: 'volume', volume: 'data', path: '/var/lib/db' } as const];
   await fixture.api.client.call(
     'desireLrp',
@@ -169,7 +169,7 @@ test('a volume at the VOLUME of the image lets the update begin', async () => {
   expect(versions()).toEqual([2]);
 });
 
-test('a version without an update comes along with the next one', async () => {
+test('a version stored without an update is included in the next update', async () => {
   await set('one', { name: 'key' });
   await run([{ name: 'db' }, { name: 'key' }]);
   await set('two', { update: false });
@@ -180,7 +180,7 @@ test('a version without an update comes along with the next one', async () => {
   expect(versions()).toEqual([2, 2]);
 });
 
-test('with a signal the cell hears of a new version, and no update begins', async () => {
+test('with a signal, notifies the cell of a new version instead of updating', async () => {
   await run([{ name: 'db', signal: 'SIGHUP' }]);
   const told = new AssignmentTracker('c-1' as CellId);
   told.tellAll(state());
@@ -201,7 +201,7 @@ test('the newest 20 versions are kept, and those in use', async () => {
   expect(await ask('c-1', 'db', 1)).toBe('one');
 });
 
-test('a value that cannot be opened any more can be set again', async () => {
+test('a value that can no longer be decrypted can be set again', async () => {
   await fixture.api.seed({ puts: (await storedValues()).map(({ key }) => ({ key, value: 'damaged' })) });
   expect(await set('one')).toMatchObject({ isNew: true, version: 2 });
 });
@@ -210,7 +210,7 @@ test('a rollback never gets another secret of the same name', async () => {
   const { client } = fixture.api;
   await run(undefined, 0);
   await client.call('startUpdate', { params: { guid }, body: { change: { secrets: [] } } }, fixture.api);
-  // The update may still return.
+  // The update could still be rolled back.
   await expect(client.call('removeSecret', db, fixture.api)).rejects.toThrow('in use by web');
   await endUpdate();
   await client.call('removeSecret', db, fixture.api);
@@ -223,7 +223,7 @@ test('a rollback never gets another secret of the same name', async () => {
 test.each([
   ['must be base64', 'hunter2!'],
   ['the limit of 512000', btoa('x'.repeat(512_001))],
-])('the API refuses without repeating the value: %s', async (reason, base64) => {
+])('rejects an invalid value without echoing it: %s', async (reason, base64) => {
   const call = fixture.api.client.call('setSecret', { ...db, body: { base64 } }, fixture.api);
   await expect(call).rejects.toThrow(new RegExp(`${reason}$`));
 });

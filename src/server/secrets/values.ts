@@ -22,7 +22,7 @@ function vaultOf({ vault }: Store): Vault {
   return vault;
 }
 
-/** From a majority of the servers. */
+/** Reads the secret from a quorum. */
 export async function readSecret(
   { bbs }: Store,
   id: SecretId,
@@ -68,7 +68,7 @@ export async function putValue(
   return { key, value: await vaultOf(store).seal(key, value, { signal }) };
 }
 
-/** A cell gets only the versions that its instances and tasks name, and those that it must hide in the log of a task. */
+/** A cell gets only the versions that its instances and tasks use, and those it must redact from a task's log. */
 export async function valueForCell(context: CellContext, asked: CellRequestParams<'secret'>) {
   const {
     cellId,
@@ -89,7 +89,7 @@ export async function valueForCell(context: CellContext, asked: CellRequestParam
         .filter(isUser);
   const user = open ?? ended[0];
   if (user === undefined) {
-    // No final refusal: the cell may have its assignment from a server whose copy is newer.
+    // Retryable, because the cell may have its assignment from a more up-to-date server.
     throw new SkepError(
       'Unavailable',
       `no instance or task on host ${cellId} uses this version of ${secretText(asked)}`,
@@ -98,7 +98,7 @@ export async function valueForCell(context: CellContext, asked: CellRequestParam
   const version = asked.version ?? (await readSecret(context, asked, signal))?.versions[0].number;
   if (version === undefined) throw noSuchSecret(state, asked);
   if (ended.length > 0) {
-    // Somebody may have removed the secret and set it again. Its numbers then mean other values.
+    // The secret may have been removed and recreated, reusing version numbers for different values.
     const known = (await readSecret(context, asked, signal))?.versions.find(
       ({ number }) => number === version,
     );
@@ -109,7 +109,7 @@ export async function valueForCell(context: CellContext, asked: CellRequestParam
   return { base64, ...namesOf(state.applications.get(user.domain)?.value, asked) };
 }
 
-/** Only for a secret that came with the application. Whoever sets one by hand wants it hidden. */
+/** Applies only to secrets deployed with the application. Manually set secrets are always redacted. */
 function namesOf(
   application: Application | undefined,
   { kind, name }: SecretId,

@@ -1,4 +1,4 @@
-/** What clients see of a secret or file: its versions, and how far each user is. */
+/** The API view of a secret or file: its versions and each consumer's update status. */
 
 import type { SecretUserView, SecretView } from '../../api/secrets/secret-routes.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -57,7 +57,7 @@ function progressOf(
   return { state: 'behind', why: skipped ?? 'it is running an earlier service configuration' };
 }
 
-/** A `skep up` in progress has brought the secret, and has yet to update this LRP. */
+/** Whether a running `skep up` stored the secret but has not updated this LRP yet. */
 function awaitsApply(state: ClusterState, { kind, name }: Secret, { domain, guid }: DesiredLrp): boolean {
   const application = state.applications.get(domain)?.value;
   if (application === undefined || !isApplying(application)) return false;

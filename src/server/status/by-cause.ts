@@ -1,4 +1,4 @@
-/** Adds to each problem what causes it, by the rules that alerts use. */
+/** Adds root causes to each problem, using the same rules as alerts. */
 import { type FoundProblem, problemLines } from '../../api/status/problem.ts';
 import { isInstanceCount, problemGroups, problemKey } from '../../api/status/problem-groups.ts';
 import type { Problem } from '../../api/status/status-shapes.ts';

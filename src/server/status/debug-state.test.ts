@@ -40,13 +40,13 @@ const records = clusterRecords({
 });
 const rebalance = { v: 1, by: 'uid 0', at: 1, asked: 1, moves: [] };
 
-test('a rebalance that is under way is told too', async () => {
+test('includes a rebalance in progress', async () => {
   const text = await dump(stateOf([...records, [rebalanceKey, JSON.stringify(rebalance)]]), 2);
   const rows = dumpPages(text).flatMap((page) => page.rows);
   expect(rows.find(({ key }) => key === rebalanceKey)?.value).toEqual(rebalance);
 });
 
-test('volumes and applications are told, without what may hold a password', async () => {
+test('includes volumes and applications, without fields that may contain passwords', async () => {
   const backup = { ...backupDefaults, target: '/backups', since: 1, before: 'dump -p hunter2' };
   const driver = { name: 'local', options: { type: 'cifs', o: 'password=hunter2' } };
   const facts = { at: 1, by: 'ann' };
@@ -75,7 +75,7 @@ test('volumes and applications are told, without what may hold a password', asyn
   expect(text).not.toContain('hunter2');
 });
 
-test.each([1, 2, 100])('pages of %i: what was dumped can be loaded, and is the same', async (limit) => {
+test.each([1, 2, 100])('a dump with page size %i loads back unchanged', async (limit) => {
   const store = new MemoryStore(clock);
   const text = await dump(stateOf(records), limit);
   expect(loadDump(store, text, { withLeased: true })).toBe([...records].length);
@@ -84,7 +84,7 @@ test.each([1, 2, 100])('pages of %i: what was dumped can be loaded, and is the s
   expect(new Map(loaded as [string, unknown][])).toEqual(new Map(wanted as [string, unknown][]));
 });
 
-test('what lived under a lease is left out unless asked for; what is no dump is refused', async () => {
+test('loading skips leased records by default and rejects invalid dumps', async () => {
   const store = new MemoryStore(clock);
   loadDump(store, await dump(stateOf(records), 100));
   expect(store.list('/').map(({ key }) => key)).not.toContainEqual(expect.stringContaining('presence'));

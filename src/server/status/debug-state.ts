@@ -1,6 +1,6 @@
 /**
- * Writes out all records that this server knows, page by page. Developers get this with a report, and the simulation
- * can load it. It also contains the environment variables of LRPs.
+ * Dumps this server's records in pages, for bug reports and for loading into the simulation. The dump includes LRP
+ * environment variables.
  */
 
 import { withoutValues } from '../../api/workloads/hidden-values.ts';
@@ -87,10 +87,10 @@ function* keysOf(state: ClusterState): Generator<string> {
 function valueAt(state: ClusterState, text: string): unknown {
   const key = parseKey(text);
   if (key?.kind === 'event') return state.events.get(key.id);
-  // Nobody needs the options of a driver or the commands of a backup here, and both may hold a password.
+  // Omit driver options and backup commands, which are not needed here and may contain passwords.
   if (key?.kind === 'volume') return withoutValues(state.volumes.all.get(text)?.value);
   const follow = key?.kind === 'follow' ? state.follows.get(key.name)?.value : undefined;
-  // The refusals may quote the files of the repository.
+  // Error details may quote files from the repository.
   if (follow !== undefined) return { ...follow, head: follow.head && { ...follow.head, details: [] } };
   const task = key?.kind === 'task' ? state.tasks.get(key.guid)?.value : undefined;
   if (task?.completionCallbackUrl)

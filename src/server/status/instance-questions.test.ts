@@ -1,4 +1,4 @@
-/** `why` with what cells say: which are asked, and what is made of their answers and of their silence. */
+/** Tests which cells `why` queries, and how it handles their responses and timeouts. */
 import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildState, builtAt } from '../../../test/kit/builders.ts';
 import { inSpans } from '../../../test/kit/in-spans.ts';
@@ -41,7 +41,7 @@ const pulling: InstanceActivity = {
 type Answer = { readonly channel: ChannelName; readonly text: string } | SkepError | 'silence' | 'end';
 const says = (doing: unknown): Answer => ({ channel: 'stdout', text: JSON.stringify(doing) });
 
-/** Cells that answer as told; a cell without an answer has no link. */
+/** Runs `why` against stubbed cells. A cell missing from `answers` is disconnected. */
 async function ask(actual: readonly ActualLrp[], index: number | undefined, answers: Record<string, Answer>) {
   const clock = virtualClock();
   const state = stateOf(actual);
@@ -81,7 +81,7 @@ async function ask(actual: readonly ActualLrp[], index: number | undefined, answ
   return { why, asked, isAtOnce: before };
 }
 
-test('what the cell of an instance that starts says stands in the answer, by the clock of the cell', async () => {
+test("includes the cell's details for a starting instance, timed by the cell's clock", async () => {
   const { why, asked, isAtOnce } = await ask([starting(0, 'a')], 0, { a: says(pulling) });
   expect({ asked, isAtOnce }).toEqual({ asked: ['a'], isAtOnce: true });
   expect(why?.summary).toBe(
@@ -103,7 +103,7 @@ test.each<[string, Answer, RegExp]>([
   ['has it no more', says({ cellId: 'a', at: now, phase: 'crashed', hasPrevious: false }), /logs -f web\/0$/],
   ['is too old to say', says([]), /logs web\/0 --previous$/],
   ['is silent', 'silence', /logs web\/0 --previous$/],
-])('what to do about a crash, when the cell %s', async (_name, answer, hint) => {
+])('chooses the hint for a crash when the cell %s', async (_name, answer, hint) => {
   const crashes = [{ cellId: 'a' as CellId, at: now }];
   const crashed = buildActual({
     state: 'CRASHED',
@@ -138,23 +138,23 @@ test.each<[string, Answer | undefined, string]>([
     { channel: 'stdout', text: '{' },
     "could not get details from host a: this Skep version cannot parse the host's response",
   ],
-])('a cell that %s takes nothing from the answer, and that is said', async (_name, answer, silence) => {
+])('still responds, with a note, when a cell %s', async (_name, answer, silence) => {
   const { why } = await ask([starting(0, 'a')], undefined, answer === undefined ? {} : { a: answer });
   expect(why?.instances[0]?.silence).toBe(silence);
   expect(why?.instances[0]?.summary).toMatch(/^has been starting on a for 50 s \(its image is being pulled/);
   expect(why?.instances[0]?.summary).toContain(`; ${silence}`);
 });
 
-/** What a cell answers that does not know what `doing` means: its consoles. */
+/** An older cell ignores `doing` and returns its consoles. */
 const older = says({ cellId: 'a', consoles: [] });
 
-test('a cell of an older release takes nothing from the answer, and that is said', async () => {
+test('still responds, with a note, when a cell runs an older release', async () => {
   const { why, isAtOnce } = await ask([starting(0, 'a')], 0, { a: older });
   expect(isAtOnce).toBe(true);
   expect(why?.summary).toContain('; host a is running an older Skep version that cannot report details');
 });
 
-test('of an LRP the five that start for longest are asked about, at once', async () => {
+test("queries an LRP's five longest-starting instances in parallel", async () => {
   const actual = Array.from({ length: 8 }, (_, index) =>
     starting(index, index % 2 === 0 ? 'a' : 'b', 10 + index),
   );
@@ -166,7 +166,7 @@ test('of an LRP the five that start for longest are asked about, at once', async
   expect(known).toEqual([3, 4, 5, 6, 7]);
 });
 
-test('of an instance that runs only what its record does not say is told', async () => {
+test('for a running instance, adds only what its record does not show', async () => {
   const runs = buildActual({ cellId: 'a', state: 'RUNNING', routable: true, since: builtAt });
   const well = { cellId: 'a', at: now, phase: 'running', since: builtAt, checks: [] };
   expect((await ask([runs], 0, { a: says(well) })).why?.summary).toBe('has been running on a for 50 s');

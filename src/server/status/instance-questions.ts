@@ -4,9 +4,7 @@ import type { CellQuestion } from '../../api/status/why-groups.ts';
 import { type ActivityAnswer } from '../../api/workloads/instance-activity.ts';
 import { type Asking, askCells } from '../ask-cell.ts';
 
-/**
- * The answers by instance guid. If a cell does not answer, the result says so. Throws only the reason of the signal.
- */
+/** Returns responses by instance guid, with a note for unresponsive cells. Throws only on abort. */
 export async function askWhatCellsDo(
   asking: Asking,
   questions: readonly CellQuestion[],

@@ -30,7 +30,7 @@ import { RouteErrors } from './route-errors.ts';
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
 
 describe('a disk', () => {
-  /** What is said at each sample. `percentAt` takes the hour. */
+  /** Returns the problem text at each sample. `percentAt` takes the time in hours. */
   function watch(hours: number, percentAt: (at: number) => number, disk = 'containers') {
     const trends = new DiskTrends();
     return Array.from({ length: hours * 12 }, (_, step) => {
@@ -47,24 +47,29 @@ describe('a disk', () => {
     ['fast', 3, (at) => 60 + 10 * at, '70% full, and at this rate will be full in about 3 h'],
     ['under files that come and go', 9, (at) => 68 + 1.5 * at + ((at * 12) % 3), 'will be full in about 1'],
     ['over days', 40, (at) => 70 + at / 5, '75% full, and at this rate will be full in about 5 d'],
-  ])('that fills %s is named with the time, without a break', (_name, hours, percentAt, words) => {
-    const said = watch(hours, percentAt);
-    const first = said.findIndex(Boolean);
-    expect(said[first]).toContain(words);
-    expect(said.slice(first).every(Boolean)).toBe(true);
-  });
+  ])(
+    'that fills %s is reported continuously, with the estimated time left',
+    (_name, hours, percentAt, words) => {
+      const said = watch(hours, percentAt);
+      const first = said.findIndex(Boolean);
+      expect(said[first]).toContain(words);
+      expect(said.slice(first).every(Boolean)).toBe(true);
+    },
+  );
 
   test.each<readonly [string, (at: number) => number]>([
     ['stays at 80 %', () => 80],
     ['gets one large image', (at) => (at < 30 ? 70 : Math.min(84, 70 + (at - 30) * 60))],
     ['gets two images', (at) => 70 + (at > 30 ? 6 : 0) + (at > 30.3 ? 6 : 0)],
-    // Both begin at a peak. Before the first clean-up, nothing tells them from a disk that fills up.
+    // Both start at a peak, because until the first cleanup they look just like a filling disk.
     ['is cleaned up each hour', (at) => 65 + 25 * ((at + 0.92) % 1)],
     ['is cleaned up each night', (at) => 60 + 24 * (((at + 23.9) % 24) / 24)],
     ['grows for months', (at) => 75 + at / 100],
-  ])('that %s is no problem', (_name, percentAt) => expect(watch(50, percentAt).filter(Boolean)).toEqual([]));
+  ])('that %s is not reported', (_name, percentAt) =>
+    expect(watch(50, percentAt).filter(Boolean)).toEqual([]),
+  );
 
-  test('of volumes counts too, and a clean-up ends the problem', () => {
+  test('that stores volumes is also tracked, and a cleanup clears the problem', () => {
     const said = watch(3, (at) => (at < 2 ? 70 + 10 * at : 50), 'volumes');
     expect([said[23], said[24]]).toEqual([
       expect.stringContaining('the disk that stores its volumes'),
@@ -76,7 +81,7 @@ describe('a disk', () => {
 describe('a route', () => {
   type Traffic = (second: number) => readonly [rate: number, errorRate: number];
 
-  /** The seconds at which it has the problem. An edge host reports every 2 s. */
+  /** Returns the seconds at which the route is reported as failing. An edge host reports every 2 s. */
   function failingAt(seconds: number, traffic: Traffic, web = lrp('web', [running])): number[] {
     const { state } = stateReplica(joined([web, route('a.test', 'web')]));
     const errors = new RouteErrors();
@@ -91,12 +96,12 @@ describe('a route', () => {
   const isWhole = (seconds: number[]) =>
     seconds.length === ((seconds.at(-1) ?? 0) - (seconds[0] ?? 0)) / 2 + 1;
 
-  test('that is busy has the problem within 30 s, until a minute after the last error', () => {
+  test('with high traffic is reported within 30 s, until a minute after the last error', () => {
     const seconds = failingAt(900, (at) => [100, at >= 300 && at < 600 ? 100 : 0]);
     expect([seconds[0], seconds.at(-1), isWhole(seconds)]).toEqual([320, 648, true]);
   });
 
-  test('that is quiet has it after five errors, until requests succeed again', () => {
+  test('with low traffic is reported after five errors, until requests succeed again', () => {
     const seconds = failingAt(4_000, (at) => (at % 120 === 2 ? [0.5, at < 3_000 ? 0.5 : 0] : [0, 0]));
     expect([seconds[0], seconds.at(-1), isWhole(seconds)]).toEqual([482, 3_240, true]);
   });
@@ -105,15 +110,15 @@ describe('a route', () => {
     ['one burst of errors', (at) => [100, at >= 306 && at < 314 ? 100 : 0]],
     ['2 % of errors', () => [100, 2]],
     ['three errors, and no other request', (at) => (at % 100 === 2 && at < 300 ? [0.5, 0.5] : [0, 0])],
-  ])('with %s has none', (_name, traffic) => expect(failingAt(900, traffic)).toEqual([]));
+  ])('with %s is not reported', (_name, traffic) => expect(failingAt(900, traffic)).toEqual([]));
 
-  test('whose service was stopped or is down has none', () => {
+  test('whose service is stopped or down is not reported', () => {
     for (const web of [lrp('web', []), lrp('web', [refused({ code: 'no-room' })])])
       expect(failingAt(900, () => [100, 100], web)).toEqual([]);
   });
 });
 
-test('certificates of the CA and of hosts are named before they expire, until they are renewed', async () => {
+test('reports expiring CA and host certificates until they are renewed', async () => {
   const clock = virtualClock();
   const [bbs, replica, stop] = [
     memoryBbs({ clock }),
@@ -168,7 +173,7 @@ test('a backup is late after an hour, or after six if it has begun', () => {
   expect(codes(day, { backup: { ...backup, schedule: 'never' } })).toEqual([]);
 });
 
-test('a failed backup of the store lasts until one succeeds', () => {
+test('reports a failed store backup until one succeeds', () => {
   const server = raw(serverKey('a'), {
     server: 'a',
     apiAddress: '',
@@ -189,7 +194,7 @@ test('a failed backup of the store lasts until one succeeds', () => {
   expect([look([server, failed, saved]).incidents, look([failed]).incidents]).toEqual([[], []]);
 });
 
-test('the metric has a bounded number of subjects, and nothing that is expected', async () => {
+test('the problems metric limits its subjects and omits expected conditions', async () => {
   const down = Array.from({ length: 150 }, (_, at) => lrp(`w${at}`, [refused({ code: 'no-room' })]));
   const replica = stateReplica(joined([...down, lrp('new', [running, { state: 'CLAIMED', cellId: 'a' }])]));
   const context = { replica, dispatcher: {}, server: 'a', clock: { now: () => builtAt + 2 * minute } };

@@ -1,6 +1,6 @@
 /**
- * Finds the problems that one look at the records does not show: disks that fill up, errors of routes, lost images, and
- * the cluster's own certificates. Every server runs it, so a new leader has the history too.
+ * Detects problems that the records alone do not show: filling disks, route errors, lost images and expiring cluster
+ * certificates. Runs on every server, so a new leader already has the history.
  */
 
 import type { FoundProblem } from '../../api/status/problem.ts';

@@ -1,4 +1,4 @@
-/** Gives Prometheus the problems that Skep's own alerts would send, so that both have the same conditions. */
+/** Exports the problems that trigger Skep's alerts to Prometheus, so both use the same conditions. */
 import { listedMax } from '../../api/status/problem.ts';
 import type { Metrics } from '../../base/core/metrics.ts';
 import type { ApiContext } from '../context.ts';

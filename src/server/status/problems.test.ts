@@ -1,4 +1,4 @@
-/** From records to the list of problems, the PROBLEM lines and the first line. */
+/** Tests the problem list, PROBLEM lines and status line derived from records. */
 import { describe, expect, test, vi } from 'vitest';
 import {
   type ActualChange,
@@ -74,7 +74,7 @@ const metrics = (disks: Readonly<Record<string, number>>, full: readonly string[
 });
 const unreached = (askers?: string[]) => ({ dispatcher: { unreached: () => new Map([['a', askers]]) } });
 
-test('a cluster that is well has no problem, and a green line', async () => {
+test('a healthy cluster has no problems and a green status line', async () => {
   const well = await ask(lrps({ web: [running], db: [running] }));
   expect([well.problemList, well.problems, line(well), tabs(well)]).toEqual([
     [],
@@ -238,7 +238,7 @@ const cases: readonly Case[] = [
 ];
 
 describe.each(cases)('%s', (name, records, more, first, said) => {
-  test(`is in the list, in the first line and in one PROBLEM line: ${first}`, async () => {
+  test(`appears in the list, the status line and one PROBLEM line: ${first}`, async () => {
     const answer = await ask(records, more);
     expect(names(answer)).toContain(name);
     expect(line(answer)).toContain(first);
@@ -246,7 +246,7 @@ describe.each(cases)('%s', (name, records, more, first, said) => {
     expect(answer.problemList?.filter(({ text, hint }) => text === '' || hint === '')).toEqual([]);
   });
 
-  test('has the same name and start a minute later, on another server', async () => {
+  test('has the same name and start time a minute later on another server', async () => {
     const [now, later] = [await ask(records, more), await ask(records, { ...more, server: 'b' }, minute)];
     expect(names(later)).toEqual(names(now));
     expect(later.problemList?.map(({ since }) => since)).toEqual(now.problemList?.map(({ since }) => since));
@@ -254,7 +254,7 @@ describe.each(cases)('%s', (name, records, more, first, said) => {
 });
 
 test.each([...hostProblemCodes, 'fan.off'])(
-  'the first line is not green above a PROBLEM line: %s',
+  'the status line is not green when there is a PROBLEM line: %s',
   async (code) => {
     const answer = await ask(lrps({ web: [running] }), unhealthy({ code }));
     expect(answer.problems).toHaveLength(1);
@@ -262,7 +262,7 @@ test.each([...hostProblemCodes, 'fan.off'])(
   },
 );
 
-test('nobody is told to give up a volume while its home reboots, unless that takes long', async () => {
+test('does not suggest a volume takeover while its host reboots, unless the reboot is overdue', async () => {
   const specs = [buildDrained('gone', { upkeep: { kind: 'reboot', orderedAt: builtAt } })];
   const records = { ...away, specs, desired: [buildDesired({ mounts: [mountOf('data')] })] };
   const advice = async (afterMs: number) => (await ask(records, {}, afterMs)).problems.join('\n');
@@ -284,7 +284,7 @@ test('a problem keeps its name while it changes', async () => {
     ]);
 });
 
-test('the start comes from the records, and is absent where they do not know it', async () => {
+test('takes the start time from the records, and omits it if unknown', async () => {
   const all = lrps({ gone: [suspect], big: [{ ...noPlace, since: 5 }], loop: [crashed] });
   const { problemList = [] } = await ask({ ...all, ...roster({ b: lost(9) }), specs: [] }, {}, minute);
   const starts = problemList.flatMap(({ code, subject, since }) =>
@@ -293,7 +293,7 @@ test('the start comes from the records, and is absent where they do not know it'
   expect(Object.fromEntries(starts)).toEqual({ gone: builtAt - 9, big: 5, loop: undefined });
 });
 
-test('a loss and a failure say since when', async () => {
+test('lost hosts and failed tasks include a start time', async () => {
   const { verdict } = await ask({ ...roster({ b: lost(2), c: lost(1) }), tasks: [failed('backup')] });
   expect(verdict?.items).toEqual([
     { level: 'bad', text: '2 hosts down', list: 'cells', since: builtAt - 2 },
@@ -301,7 +301,7 @@ test('a loss and a failure say since when', async () => {
   ]);
 });
 
-test('the first line has the worst first', async () => {
+test('the status line lists the worst problems first', async () => {
   const records = { ...lrps({ shop: [running, crashed], mailer: [crashed] }), ...roster({ e: lost() }) };
   const more = { ...metrics({ a: 98.2 }), ...unhealthy({ code: 'disk.full', path: '/x' }) };
   const answer = await ask({ ...records, tasks: [failed('backup')] }, more);
@@ -315,7 +315,7 @@ test('the first line has the worst first', async () => {
   ]);
 });
 
-test('the first line counts several', async () => {
+test('the status line shows a count for several problems of one kind', async () => {
   const weak = (instanceGuid: string, cellId: string) => [
     { ...running, instanceGuid },
     { ...running, cellId },
@@ -339,7 +339,7 @@ test('the first line counts several', async () => {
   ]);
 });
 
-test('what the first line only counts, and no PROBLEM line tells, is named in the notes', async () => {
+test('the notes name problems that the status line only counts and no PROBLEM line covers', async () => {
   const shaken = [{ ...running, crashCount: 1, since: builtAt }];
   const [one, two] = [await ask(lrps({ p: shaken })), await ask(lrps({ p: shaken, q: shaken }))];
   expect([line(one), one.notes]).toEqual([['! p needs attention'], []]);
@@ -347,7 +347,7 @@ test('what the first line only counts, and no PROBLEM line tells, is named in th
   expect(two.notes).toEqual([expect.stringMatching(/^p .*why p$/), expect.stringMatching(/^q .*why q$/)]);
 });
 
-test('a disk that fills up needs only the first line', async () => {
+test('a nearly full disk appears only in the status line', async () => {
   const answer = await ask({ cells: ['c', 'd'] }, metrics({ c: 85, d: 84 }));
   expect([line(answer), tabs(answer), answer.problems]).toEqual([['! c disk 85%'], '+!+', []]);
 });
@@ -359,12 +359,12 @@ test('a service that has had no ready instance for a while comes before a lost h
   expect(answer.problems).toContain('web is down (no ready instances): skep why web');
 });
 
-test('a failed task whose log was read is no news, but its list still has the sign of its row', async () => {
+test('a failed task whose log was read leaves the status line, but still flags the task list', async () => {
   const { verdict } = await ask({ tasks: [{ ...failed('job'), seenAt: builtAt }] });
   expect([verdict?.level, verdict?.lists.tasks]).toEqual(['ok', 'bad']);
 });
 
-test('the list holds nothing of the environment', async () => {
+test('the problem list contains no environment values', async () => {
   const env = [{ name: 'PASSWORD', value: 'hunter2' }];
   const actual = [buildActual({ ...crashed, crashReason: 'wrong password hunter2' })];
   const tasks = [{ ...failed('job'), failureReason: 'wrong password hunter2' }];
@@ -373,7 +373,7 @@ test('the list holds nothing of the environment', async () => {
   expect(JSON.stringify(answer)).not.toContain('hunter2');
 });
 
-test('more LRPs that are down cost no more reads, and are counted', async () => {
+test('counts down LRPs beyond the list limit without extra reads', async () => {
   const reads: number[] = [];
   for (const count of [150, 600]) {
     const all = lrps(Object.fromEntries(Array.from({ length: count }, (_, at) => [`w${at}`, [noPlace]])));

@@ -1,4 +1,4 @@
-/** The one list of what is wrong with the cluster. Each topic decides its own problems. */
+/** Collects all of the cluster's problems. Each module detects its own. */
 
 import { engineProblems, recordProblems, serverProblems } from '../../api/status/cluster-problems.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
@@ -35,7 +35,7 @@ import {
   taskProblems,
 } from '../workloads/problems.ts';
 
-/** Causes come before their effects. It asks nobody, so it also works without a majority. */
+/** Lists causes before their effects. Makes no requests, so it works without quorum. */
 export const findProblems = (context: ApiContext, state: ClusterState, health: ServerHealth, now: Millis) =>
   withoutCopies(state, (real) => allProblems(context, real, health, now));
 

@@ -185,7 +185,7 @@ function settingsSummary(networking: readonly Difference[], imageWatch: readonly
   return `no instances would be replaced: ${what} immediately`;
 }
 
-/** What differs beside the definition: how many instances there are. */
+/** Differences outside the definition: the instance count and per-host mode. */
 function shapeDifferences(before: DesiredLrp, next: DesiredLrp): Difference[] {
   const [old, fresh] = [before, next].map(({ everyCell }) => (everyCell === true ? 'yes' : 'no'));
   return [
@@ -196,7 +196,7 @@ function shapeDifferences(before: DesiredLrp, next: DesiredLrp): Difference[] {
   ];
 }
 
-/** What the records say against it. */
+/** Warns about a rollout in progress or an earlier failure of this version. */
 function historyWarnings(state: ClusterState, next: DesiredLrp, running: Rollout | undefined): string[] {
   const { guid, generation } = next;
   const failed = state.definitions.get(guid)?.get(generation)?.value.failed;

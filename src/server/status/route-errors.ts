@@ -10,16 +10,16 @@ import { PlannedPauses } from '../hosts/planned-pauses.ts';
 import { ErrorShare } from '../routes/core/error-share.ts';
 import type { EdgeReport } from '../routes/feed.ts';
 
-/** Edge hosts report every 2 s. After a longer silence nobody knows what happened meanwhile. */
+/** Edge hosts report every 2 s. Rates are not extrapolated beyond this gap. */
 const gapMaxMs = 4_000;
-/** With many edge hosts, not each report is worth a look at all routes. */
+/** Throttles counting, since with many edge hosts it is too costly to scan all routes on each report. */
 const countEveryMs = 1_000;
 
 export class RouteErrors {
   readonly #routes = new Map<string, ErrorShare>();
   #countedAt = 0;
 
-  /** @param reports the newest of each edge host */
+  /** @param reports the latest report from each edge host */
   count(state: ClusterState, reports: () => Iterable<EdgeReport>, now: Millis): void {
     if (Math.abs(now - this.#countedAt) < countEveryMs) return;
     const seconds = Math.min(Math.abs(now - this.#countedAt), gapMaxMs) / 1_000;
@@ -28,7 +28,7 @@ export class RouteErrors {
     for (const { rows } of reports()) {
       for (const { route, guid, rate, errorRate } of rows) {
         if (hasNoInstance(state, guid as ProcessGuid)) continue;
-        // The problem would outlast the pause, and hide the next real outage.
+        // Skip errors during a planned pause. The problem would outlast it and mask the next real outage.
         if (errorRate > 0 && now < pauses.until(guid)) continue;
         const share = this.#routes.get(route) ?? new ErrorShare();
         this.#routes.set(route, share);
@@ -64,7 +64,9 @@ export class RouteErrors {
   }
 }
 
-/** Then the LRP has a problem of its own, or somebody stopped it. Its errors must not count after it is back. */
+/**
+ * Such an LRP is stopped or already has its own problem, and its errors must not count against it after it recovers.
+ */
 function hasNoInstance({ desired, lrpWatch }: ClusterState, guid: ProcessGuid): boolean {
   const lrp = desired.get(guid)?.value;
   return lrp !== undefined && lrp.removedAt === undefined && lrpWatch.missing(guid) >= wantedInstances(lrp);

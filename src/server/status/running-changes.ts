@@ -1,11 +1,11 @@
-/** The changes that the brain carries out now: restarts, updates, drains and a rebalance. */
+/** Lists the operations in progress: restarts, updates, drains and a rebalance. */
 
 import type { RunningChange } from '../../api/status/status-shapes.ts';
 import { phaseOf } from '../../model/rollout.ts';
 import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
-/** The oldest first. A restart that stopped by itself stays for some minutes, so that somebody sees why. */
+/** Oldest first. A failed restart stays listed for a few minutes, so users can see why. */
 export function runningChanges(state: ClusterState): RunningChange[] {
   return [...restarts(state), ...drains(state), ...rebalances(state)].sort((a, b) => a.at - b.at);
 }

@@ -1,4 +1,4 @@
-/** The metrics of a server: its copy of the state, its cells and its store. */
+/** Server metrics: the replica, cell connections and the store. */
 
 import { hasFailedBackup } from '../../api/volumes/backup-text.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
@@ -18,9 +18,9 @@ import { standbyProblems } from '../volumes/standby.ts';
 export interface ServerMetricsOptions {
   readonly replica: Replica;
   readonly dispatcher: Pick<Dispatcher, 'isConnected'>;
-  /** Why the store does not work now. '' when it does. */
+  /** Returns why the store is unhealthy, or '' if it is healthy. */
   health(): string;
-  /** The state of each member that answers. Undefined with an etcd of your own. */
+  /** The status of each responding member. Undefined with an external etcd. */
   readonly memberStatuses:
     | ((options: { readonly signal: AbortSignal }) => Promise<ReadonlyMap<string, MemberStatus>>)
     | undefined;

@@ -13,7 +13,7 @@ import { status } from './status.ts';
 
 const names = ['a', 'b', 'c'];
 
-/** What `status` answers where server `a` leads by the store, and the members say what `ask` says. */
+/** Returns the status with `a` as the recorded leader and member statuses from `ask`. */
 async function answerOf(
   ask: ApiContext['memberStatuses'],
   reach?: ApiContext['reach'],
@@ -76,7 +76,7 @@ const says = (leaders: Readonly<Record<string, string>>) => async () =>
     ]),
   );
 
-test('a leader whose member has lost the majority leads no more', async () => {
+test("reports no leader when the leader's member has lost quorum", async () => {
   expect(await answerOf(says({ a: '0' }))).toEqual({
     healths: ['follower', 'unknown', 'unknown'],
     leader: undefined,
@@ -88,7 +88,7 @@ test('a leader whose member has lost the majority leads no more', async () => {
   });
 });
 
-test('one silent server of three is no lost quorum', async () => {
+test('one unresponsive server out of three does not lose quorum', async () => {
   const { healths, leader, problems } = await answerOf(says({ a: 'a', c: 'a' }));
   expect({ healths, leader }).toEqual({ healths: ['leader', 'unknown', 'follower'], leader: 'a' });
   expect(problems.join()).toContain('etcd is not responding on b (1 of 3 servers): one more server failure');
@@ -111,13 +111,13 @@ test('a voter whose join failed is counted and named, although it has no record'
   );
 });
 
-test('a silent learner is listed, and costs no vote', async () => {
+test('lists an unresponsive learner without counting it against quorum', async () => {
   const members = [...names.map((name) => member(name)), member('d', true)];
   const { healths, problems } = await answerOf(says({ a: 'a', b: 'a', c: 'a' }), undefined, { members });
   expect([healths.at(-1), problems.join()]).toEqual(['learner', expect.not.stringContaining('etcd')]);
 });
 
-test('a server whose store answers but is cut off from the others has no vote, though the state names it leader', async () => {
+test('does not count a responsive but partitioned server, even if it is the recorded leader', async () => {
   const all = await says({ a: 'a', b: 'b', c: 'b' })();
   const asked: unknown[] = [];
   const { healths, problems } = await answerOf(async (options) => {
@@ -130,7 +130,7 @@ test('a server whose store answers but is cut off from the others has no vote, t
   );
 });
 
-test('a majority that follows a slow leader is not told to recover', async () => {
+test('does not suggest recovery when a quorum follows a slow leader', async () => {
   const all = await says({ b: 'a', c: 'a' })();
   const { problems } = await answerOf(
     async () => new Map([...all].map(([id, one]) => [id, { ...one, keepsUp: false }])),
@@ -139,13 +139,13 @@ test('a majority that follows a slow leader is not told to recover', async () =>
   expect(problems.join()).not.toMatch(/no quorum|recover/);
 });
 
-test('when no member can be asked, that is said, and nothing of a quorum', async () => {
+test('reports unknown health rather than lost quorum when the member query times out', async () => {
   const { problems } = await answerOf(() => new Promise<never>(() => undefined));
   expect(problems.join()).toContain('server health is unknown');
   expect(problems.join()).not.toContain('no quorum');
 });
 
-test('an agent that is gone is told of although its etcd votes on; a connection that hangs is one', async () => {
+test('reports a stopped or hung agent even while its etcd member still votes', async () => {
   const all = says({ a: 'a', b: 'a', c: 'a' });
   const asked = new Set<string>();
   const refused = await answerOf(all, async (address) => {
@@ -165,7 +165,7 @@ test('an agent that is gone is told of although its etcd votes on; a connection 
   expect(silent.problems.filter((problem) => problem.includes('the agent on c'))).toEqual([]);
 });
 
-test('the losses that were worked out before the first cell came are not told once it is there', async () => {
+test('omits a fault tolerance result computed before the first cell joined', async () => {
   const survives = () => ({
     revision: 1,
     cellCount: 0,

@@ -1,6 +1,4 @@
-/**
- * The handler of `skep status`. It answers from this server's copy of the state, so it also works without a majority.
- */
+/** The `skep status` handler. It reads from the replica, so it works without quorum. */
 
 import { countedNotes, firstLine } from '../../api/status/first-line.ts';
 import { problemLines, problemList } from '../../api/status/problem.ts';
@@ -94,13 +92,13 @@ function verdictOf(
     survives,
   });
   const verdict = firstLine(problems, calm);
-  // A failed task whose log was read is no problem, but its row keeps its sign.
+  // A failed task whose log was read is no longer a problem, but its row stays flagged.
   return failedLately(state, now).length === 0
     ? verdict
     : { ...verdict, lists: { ...verdict.lists, tasks: 'bad' } };
 }
 
-/** This is worked out now and then. Just after the first cell has joined, the last answer may still know no cells. */
+/** Computed periodically, so the cached result may predate the first cell. */
 function survivesOf(context: ApiContext, state: ClusterState): Status['survives'] {
   const last = context.survives?.();
   return last?.cellCount === 0 && state.cells.size > 0 ? undefined : last;

@@ -11,7 +11,7 @@ beforeEach(async () => {
 });
 afterEach(() => server.close());
 
-test('what the cell says of an instance that starts is in the answer, in words and as data', async () => {
+test("includes the cell's details for a starting instance as both text and data", async () => {
   const actual = buildActual({ cellId: 'a', state: 'CLAIMED', instanceGuid: 'i1' });
   const records = clusterRecords({
     desired: [buildDesired()],
@@ -28,7 +28,7 @@ test('what the cell says of an instance that starts is in the answer, in words a
     nextAt: 100_000,
   };
   const { signal } = server;
-  // Answered the moment that it is asked: on a busy machine the server's patience may end before a test looks again.
+  // Respond as soon as the stream opens. On a busy machine, the server could time out before the test polls.
   const answer = packFrame('stdout', new TextEncoder().encode(JSON.stringify(doing)));
   server.opened.push = (...streams) => {
     for (const { cell } of streams) void cell.send(answer);

@@ -1,4 +1,4 @@
-/** The story through the real API: who sees what, and what outlasts the definitions. */
+/** Tests `skep why --at` through the real API: redaction by role, and what outlasts the definitions. */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { refusal } from '../../../test/kit/refusal.ts';
@@ -66,7 +66,7 @@ test.each([
   }),
 );
 
-test('a period of events includes both its ends', async () => {
+test('an event time range is inclusive at both ends', async () => {
   const list = (query: object) => viewer.call('listEvents', { query }, limits);
   const { rows, oldestAt = 0 } = await list({});
   expect((await list({ since: oldestAt, until: oldestAt })).rows).toEqual(

@@ -1,4 +1,4 @@
-/** The handler of `skep why --at`. It asks the cells for the lines and the metrics of the time. */
+/** The `skep why --at` handler. Fetches the logs and metrics for that time from the cells. */
 import { seesValues } from '../../api/access.ts';
 import { type MetricHistory, minuteMs } from '../../api/metrics/history-shapes.ts';
 import { withDeadline } from '../../base/clock.ts';
@@ -16,11 +16,11 @@ import { metricHistory } from '../metrics/history.ts';
 import { composeStory, type Evidence, storyLinesMax } from './core/compose.ts';
 import { kindOf, minutesOf, type StoryContext, storyContextOf } from './core/context.ts';
 
-/** The clock of a client may be so much ahead. */
+/** Allowed client clock skew. */
 const aheadMaxMs = 5 * minuteMs;
 /** A silent cell must not use up the time of the whole request. */
 const linesDeadlineMs = 6_000;
-/** The clock of a cell may be a little ahead, and its last lines come just before the crash. */
+/** Allows for a cell's clock being slightly ahead, which would cut off the last lines before a crash. */
 const skewMs = 2_000;
 
 const story: Handler<'story'> = async (context, { params: { name }, query }, { signal, caller }) => {
@@ -51,7 +51,7 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
     linesOf(context, storyContext, signal),
     metricsOf(context, state, storyContext, signal),
   ]);
-  // Lines and metrics may outlast all events of a removed LRP.
+  // Logs and metrics may outlast all of a removed LRP's events.
   if (kind === undefined && lines.lines.length === 0 && metrics.usage === undefined) {
     const names = [
       ...state.desired.keys(),
@@ -76,14 +76,14 @@ async function linesOf(
   signal: AbortSignal,
 ): Promise<Pick<Evidence, 'lines' | 'missingLines'>> {
   if (workload === undefined) return { lines: [], missingLines: [] };
-  // During an update the old instance of the index writes too.
+  // Filter by instance guid, since the old instance at this index also logs during an update.
   const { instanceGuid, isRestarted } = incident ? eventFacts(incident) : {};
   const hasEnded = workload.kind === 'task' || (instanceGuid !== undefined && !isRestarted);
   const query = {
     [workload.kind]: [workload.name],
     cell: incident?.cellId as CellId | undefined,
     instanceGuid,
-    // A sidecar that writes much must not push out the lines of the container that crashed.
+    // A noisy sidecar must not crowd out the crashed container's lines.
     sidecar:
       incident?.cause && incident.type === 'instance.crashed' ? (sidecarOf(incident) ?? '') : undefined,
     since: bornAt > skewMs ? bornAt - skewMs : undefined,
@@ -114,7 +114,7 @@ async function metricsOf(
   const { workload, cellId: known, incident, states } = storyContext;
   const period = { ...minutesOf(storyContext), stepMinutes: 1 };
   const cells = new Set([known, ...states.map(({ cellId }) => cellId)].filter((one) => one !== undefined));
-  // A loss of the host before the subject came there is no gap in its story.
+  // Ignore host outages from before the subject ran there.
   const wasLost = storyContext.own.some(
     ({ type, at }) => (type === 'instance.suspect' || type === 'cell.lost') && at >= period.since,
   );

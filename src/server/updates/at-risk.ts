@@ -4,7 +4,7 @@ import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { phaseOf, type Rollout } from '../../model/rollout.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
-/** Nobody knows who really connects to whom. So each service counts that can reach the other by name. */
+/** Actual connections are unknown, so assume a dependency whenever one service can reach the other by name. */
 export const mayNeed = (user: DesiredLrp, used: DesiredLrp): boolean =>
   user.domain === used.domain ||
   user.service?.mayReach?.includes(used.domain) === true ||
@@ -17,7 +17,7 @@ export const lrpsOf = ({ desired }: ClusterState, work: Iterable<{ readonly guid
 
 interface Change {
   readonly text: string;
-  /** It ends only when a person decides. */
+  /** Whether the change is waiting for an operator. */
   readonly isPaused: boolean;
 }
 
@@ -29,7 +29,7 @@ function changesAround(state: ClusterState, work: Iterable<{ readonly guid: stri
     .filter(
       (one) => one.ended === undefined && one.change !== undefined && lrpsOf(state, [one]).some(isNear),
     );
-  // An application has no update between two of its steps, and while it judges a new service.
+  // Also check deployments, which have no active rollout between steps or while verifying a new service.
   const applications = [...state.applications.values()]
     .map(({ value }) => value)
     .filter(({ apply }) => apply.endedAt === undefined && apply.kind !== 'down')
@@ -56,7 +56,7 @@ export const updatesBeforePause = (
   work: Iterable<{ readonly guid: string }>,
 ): string[] => changesAround(state, work).map(({ text }) => text);
 
-/** What must end before a drain begins. Replacements start first, so a drain waits for no person. */
+/** Lists what must finish before a drain starts. Paused updates do not block it, since replacements start first. */
 export function updatesBeforeDrain(state: ClusterState, cellId: CellId): string[] {
   if (!state.cells.has(cellId) || state.cellSpecs.get(cellId)?.value.drain !== undefined) return [];
   const changes = changesAround(state, state.claimsByCell.get(cellId)?.values() ?? []);

@@ -46,7 +46,7 @@ function creatorOf({ events }: ClusterState, guid: ProcessGuid): string {
   return by;
 }
 
-/** The definition that runs so far is written too, if only the LRP's own record has it. */
+/** Also stores the current definition, if it exists only in the LRP's record. */
 export function firstDefinition(state: ClusterState, desired: DesiredLrp): Put[] {
   const { guid, generation, epoch } = desired;
   if (state.definitions.get(guid)?.get(generation)?.value.epoch === epoch) return [];
@@ -59,7 +59,7 @@ interface NewDefinition {
   readonly surplus: string[];
 }
 
-/** @param from the definition that the LRP can return to */
+/** @param from the definition to roll back to */
 export function newDefinition(
   state: ClusterState,
   next: DesiredLrp,

@@ -17,7 +17,7 @@ type Container = Pick<Defined, 'image' | 'imageDigest' | 'pull'>;
 type Pins = Pick<Defined, 'imageDigest' | 'sidecars'>;
 
 interface NewestImages {
-  /** The writes that move the pins of this LRP. There are none if it has got another definition meanwhile. */
+  /** Returns the writes that update this LRP's pins, or none if its definition has changed in the meantime. */
   putsFor(desired: DesiredLrp, now: Millis): Put[];
   readonly notes: readonly string[];
 }

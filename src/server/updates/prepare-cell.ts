@@ -1,4 +1,4 @@
-/** Lets a cell get what an LRP needs there, before the instance that runs now stops. */
+/** Has a cell fetch and check what an LRP needs before the current instance is stopped. */
 import { messageOf } from '../../base/core/errors.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -11,14 +11,14 @@ import { directoryGrantsOf } from '../access/core/directory-grants.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
 
-/** The cell itself gives up a pull that stalls. */
+/** Generous, because the cell aborts stalled pulls itself. */
 const deadlineMs = 6 * 3_600_000;
-/** Its agent or its engine may restart, and a new leader may not have its link yet. */
+/** Retry because the agent or engine may be restarting, or the cell may not have connected to a new leader yet. */
 const [triesMax, retryMs] = [60, 2_000];
 
 /**
- * Returns why the LRP could not start there. Undefined: it can, or the cell is too old to tell.
- * @param snapshots the ids of the volumes of which its start will make a snapshot
+ * Returns why the LRP could not start on the cell, or undefined if it can or the cell is too old to check.
+ * @param snapshots IDs of the volumes that will be snapshotted at startup
  */
 export async function prepareCell(
   context: ApiContext,

@@ -1,4 +1,6 @@
-/** Prepares the cells that the brain has named in rollouts and drains, and stores the result beside each name. */
+/**
+ * Prepares the cells that the brain selects for rollouts and drains, and stores each result in the requesting record.
+ */
 import { messageOf } from '../../base/core/errors.ts';
 import { withPreparation } from '../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -15,15 +17,15 @@ import { snapshotDue, writerFacts } from '../mounts/core/volume-snapshots.ts';
 import { decodeRecord, put, write } from '../write.ts';
 import { prepareCell } from './prepare-cell.ts';
 
-/** Each one holds a stream to a cell. The others wait. */
+/** Concurrency limit, since each preparation holds a stream open to a cell. */
 const atOnce = 64;
 
 interface Request extends NextStart {
   readonly id: string;
-  /** The record that asks. */
+  /** Key of the requesting record. */
   readonly key: string;
   readonly snapshots?: string[];
-  /** That record with the result. Undefined: it no longer asks. */
+  /** Returns the write that stores the result, or undefined if the record no longer requests it. */
   answer(record: StoredRecord | undefined, failure: string | undefined, now: number): Put | undefined;
 }
 
@@ -78,7 +80,7 @@ const ofRollouts = (state: ClusterState): Request[] =>
     }));
   });
 
-/** The ids of the volumes of which the cell will make a snapshot when the replacements start. */
+/** IDs of the volumes that the cell will snapshot when the replacements start. */
 function snapshotsOn(state: ClusterState, rollout: Rollout, lrp: DesiredLrp, cellId: CellId): string[] {
   const writing = { ...writerFacts(lrp), definition: lrp.generation, isTask: false, rollout };
   const turns = rollout.turns.filter(

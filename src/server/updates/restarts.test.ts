@@ -1,4 +1,4 @@
-/** Restarts over HTTP: what begins, what is refused, and where progress shows. */
+/** Tests restarts over HTTP: starting, validation and progress reporting. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import { buildActual, buildDesired, buildDrained, clusterRecords } from '../../../test/kit/builders.ts';
@@ -35,7 +35,7 @@ const stop = (guid: ProcessGuid) => server.client.call('stopRestart', { params: 
 const messages = (): string[] => [...server.replica.state.events.values()].map(({ message }) => message);
 const changes = async () => (await server.client.call('status', {}, limits)).changes;
 
-test('its progress is in the answer of the LRP, in the status and in the journal, until somebody ends it', async () => {
+test('shows progress in the LRP, the status and the event log until cancelled', async () => {
   const { restarts } = await begin({ guid: web });
   const view = async () => (await server.client.call('getLrp', { params: { guid: web } }, limits)).rollout;
   const expected = { kind: 'restart', id: restarts[0]?.id, done: 0, of: 2, skipped: 0, turns: [], atOnce: 1 };
@@ -53,7 +53,7 @@ test('its progress is in the answer of the LRP, in the status and in the journal
   ]);
 });
 
-test('one that stopped by itself shows why until somebody has seen it', async () => {
+test('a failed restart shows its reason until dismissed', async () => {
   await begin({ guid: web });
   const rollout = server.replica.state.rollouts.get(web)!.value;
   const problem = { code: 'crashed', index: 0, text: 'the replacement of web/0 crashed' };
@@ -64,7 +64,7 @@ test('one that stopped by itself shows why until somebody has seen it', async ()
   expect(server.replica.state.rollouts.size).toBe(0);
 });
 
-test('either all begin, one after the other, or none', async () => {
+test('queues several restarts in sequence, or none if any is invalid', async () => {
   expect(await refusal(begin({ guid: db }, { guid: web, indexes: [2] }))).toMatchObject({
     code: 'ResourceNotFound',
     message: 'instance web/2 not found: valid indexes are 0 to 1',
@@ -83,7 +83,7 @@ test('either all begin, one after the other, or none', async () => {
   });
 });
 
-test('a server of an older release would undo it, so it is refused and the server is named', async () => {
+test('rejects a restart that an older server would undo, and names the server', async () => {
   const record = { v: 1, apiAddress: 'x:1', memberId: 'm', version: '0.1.0', startedAt: 1 } as const;
   const put = (name: string, more = {}) =>
     server.seed({

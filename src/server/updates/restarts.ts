@@ -1,4 +1,4 @@
-/** Begins and ends restarts. The brain carries them out. */
+/** Starts and cancels restarts. The brain carries them out. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
@@ -105,7 +105,7 @@ function refuseUnwanted(desired: DesiredLrp, { guid, indexes = [] }: RestartRequ
   });
 }
 
-/** What is being replaced now stays too, unless its replacement is ready. */
+/** Cancels a restart. An instance being replaced is kept, unless its replacement is already ready. */
 const stopRestart: Handler<'stopRestart'> = async (context, { params: { guid } }, call) => {
   const state = await currentState(context, call.signal);
   const key = rolloutKey(guid);
@@ -118,7 +118,7 @@ const stopRestart: Handler<'stopRestart'> = async (context, { params: { guid } }
     }
     const counts = rolloutCounts(state, before);
     if (before.change !== undefined && before.ended === undefined) throw notARestart(before);
-    // It has ended by itself, and somebody has seen why.
+    // The restart has already ended, so this just dismisses it.
     if (before.ended !== undefined) return { deletes: [key], result: counts };
     const problem = { code: 'stopped', text: `${call.actor} cancelled it` };
     const ended = endRollout(before, counts, context.clock.now(), problem);
@@ -129,7 +129,7 @@ const stopRestart: Handler<'stopRestart'> = async (context, { params: { guid } }
   return { revision, done: result.done, of: result.of };
 };
 
-/** An update that just ended would leave two definitions side by side. */
+/** Simply stopping an update would leave two definitions running side by side. */
 function notARestart({ guid, kind }: Rollout): SkepError {
   const message = `"${guid}" has ${kind === 'update' ? 'an' : 'a'} ${kind} in progress, not a restart`;
   return new SkepError('InvalidStateTransition', message, {

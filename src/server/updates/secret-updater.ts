@@ -1,6 +1,6 @@
 /**
- * Begins the update of each LRP that has not had the newest version of a secret or file. It runs on the leader, and
- * decides from records alone. So the next leader continues where this one died.
+ * The leader loop that updates LRPs to the latest version of their secrets and files. It works from records alone, so a
+ * new leader can resume.
  */
 
 import { rolloutRoutes } from '../../api/updates/rollout-routes.ts';
@@ -33,7 +33,7 @@ export const secretUpdater = leaderLoop({
       beginDueUpdates(context, call),
 });
 
-/** One LRP that fails holds up no other. The error makes the loop try again. */
+/** A failing LRP does not block the others. Its error is rethrown so that the loop retries. */
 export async function beginDueUpdates(context: ApiContext, call: Call): Promise<void> {
   const { state } = context.replica;
   let failure: SkepError | undefined;
@@ -66,7 +66,7 @@ async function begin(
   if (way === 'later') return;
   if (way === 'skip')
     return await skip(context, lrp, due, 'an update would rerun its completed instances', call);
-  // All become the newest, because a certificate works only together with its key.
+  // Update all secrets and files together, because a certificate works only with its matching key.
   const { secrets = [], files = [], sidecars } = withoutVersions(lrp);
   const body = rolloutRoutes.startUpdate.body.parse({
     change: { secrets, files, sidecars },

@@ -1,4 +1,4 @@
-/** Pauses an update, lets it continue, or returns to the definition before. */
+/** Pauses, resumes or rolls back an update. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { Rollout, RolloutProblemCode } from '../../model/rollout.ts';
@@ -17,7 +17,7 @@ const putsOf = ({ next, lrp, failed }: UpdateStep) => [
   ...(failed === undefined ? [] : [put(failed.record.key, failed.value)]),
 ];
 
-/** Lets an update return because an earlier one has failed, even if it has just ended well. */
+/** Rolls back an update because an earlier one failed, even if it has just succeeded. */
 export async function recallUpdate(
   context: ApiContext,
   { guid, id }: Rollout,

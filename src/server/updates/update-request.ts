@@ -1,4 +1,4 @@
-/** What an update would make of an LRP, and why it is refused. The plan of an update asks the same. */
+/** Computes and validates the result of an update. Shared by updates and their plans. */
 
 import { watchDifferences } from '../../api/images/watch-text.ts';
 import { serviceDifferences } from '../../api/networking/service-diff.ts';
@@ -35,7 +35,7 @@ import { refuseLostPort } from '../routes/ports.ts';
 import { pinSecrets } from '../secrets/pin.ts';
 
 export interface PinnedRequest extends UpdateRequest {
-  /** Of the image in `change`, as `pinRequested` found it. */
+  /** The digest of the image in `change`, from `pinRequested`. */
   readonly imageDigest: string | undefined;
   /** Routes that may lose their port, because the caller moves them afterwards. */
   readonly ownRoutes?: readonly string[];
@@ -48,11 +48,11 @@ export interface RequestedUpdate {
   readonly next: DesiredLrp;
   /** The definition is in the history already. */
   readonly isKnown: boolean;
-  /** The fields that differ from the definition that should run now. */
+  /** The fields that differ from the current desired definition. */
   readonly fields: string[];
-  /** All instances run it already. */
+  /** Whether all instances already run this definition. */
   readonly isDone: boolean;
-  /** The definition that the LRP returns to when this one fails. */
+  /** The definition to roll back to on failure. */
   readonly from: number;
   readonly atOnce: number;
 }
@@ -82,7 +82,7 @@ export function requestedUpdate(
   refuseLostPort(state, desired, next, request.ownRoutes);
   refuseCanary(next, request);
   const isDone = isSame && allRun(state, desired);
-  // The command of an update that is only watched has returned, and its operator goes on from there.
+  // Once an update is in its monitoring period, its command has returned, so the operator may start another.
   const isWatched = watchEndOf(running) !== undefined;
   const known = running?.change?.from ?? desired.generation;
   if (running !== undefined && !isWatched && !request.takeOver && !isDone) throw goesOn(state, running);
@@ -94,19 +94,19 @@ export function requestedUpdate(
     isKnown: isSame || isKnown,
     fields,
     isDone,
-    // What a running update returns to is known to work. What it has not finished, or what is taken back, is not.
+    // Roll back to a known good definition, never to one that is half rolled out or being reverted.
     from: isWatched && !isSame && number !== known ? desired.generation : known,
     atOnce: request.atOnce ?? tenth,
   };
 }
 
-/** Only an instance shows whether a definition works. Otherwise the next client would find out, with no way back. */
+/** Wakes a sleeping LRP to test the definition. Otherwise the next client would hit the failure, with no rollback. */
 const awake = (lrp: DesiredLrp, now: Millis): DesiredLrp =>
   isAsleep(lrp) ? updateLrp(lrp, { instances: 1 }, now) : lrp;
 
 const portFields: ReadonlySet<string> = new Set(['expose', 'fixedPorts', 'ports', 'networkMode', 'networks']);
 
-/** The LRP with the instances and names that it is to have. The same object when nothing changes. */
+/** Applies the requested instance count and names. Returns the same object if nothing changes. */
 function scaledAs(desired: DesiredLrp, request: UpdateRequest, now: Millis): DesiredLrp {
   const before = desired.everyCell === true;
   const { everyCell = before, instances, autoscale, watchImage } = request;
@@ -124,7 +124,7 @@ function scaledAs(desired: DesiredLrp, request: UpdateRequest, now: Millis): Des
   return everyCell === before ? scaled : switchEveryCell(scaled, everyCell);
 }
 
-/** Whoever decided saw another definition, so they decided about something else. */
+/** Rejects the update if the definition differs from the one the caller saw. */
 function refuseOther({ guid, generation }: DesiredLrp, { ifDefinition }: UpdateRequest): void {
   if (ifDefinition === undefined || ifDefinition === generation) return;
   const message = `${guid} is now at version ${generation}, not ${ifDefinition}: nothing was changed`;
@@ -132,7 +132,7 @@ function refuseOther({ guid, generation }: DesiredLrp, { ifDefinition }: UpdateR
   throw new SkepError('ResourceConflict', message, { field: 'ifDefinition', hint });
 }
 
-/** An update that stops after all instances would wait for nothing. */
+/** Rejects a canary that would cover all instances. */
 function refuseCanary(desired: DesiredLrp, { canary }: UpdateRequest): void {
   const wanted = wantedInstances(desired);
   if (canary === undefined || canary < wanted) return;
@@ -141,7 +141,7 @@ function refuseCanary(desired: DesiredLrp, { canary }: UpdateRequest): void {
   throw new SkepError('InvalidRequest', message, { field: 'canary', hint });
 }
 
-/** For whoever wants to change an LRP whose instances are being replaced. */
+/** The error for changing an LRP while a rollout is in progress. */
 export function goesOn(state: ClusterState, running: Rollout): SkepError {
   const { guid, kind, by, change } = running;
   const { done, of } = rolloutCounts(state, running);
@@ -183,8 +183,8 @@ function targetOf(state: ClusterState, desired: DesiredLrp, request: PinnedReque
 }
 
 /**
- * The definition that should run, with some fields replaced.
- * @param newDigest of the image in `change`
+ * Returns the desired definition with `change` applied.
+ * @param newDigest the digest of the image in `change`
  */
 function changed(desired: DesiredLrp, change: UpdatedFields, newDigest: string | undefined): Defined {
   const { imageDigest: oldDigest, ...rest } = definedBy(desired);
@@ -195,7 +195,7 @@ function changed(desired: DesiredLrp, change: UpdatedFields, newDigest: string |
   return Object.fromEntries(Object.entries(next).filter(([, value]) => value !== null)) as Defined;
 }
 
-/** Whether every instance has the definition that should run. */
+/** Whether every instance has the desired definition. */
 function allRun(state: ClusterState, { guid, generation }: DesiredLrp): boolean {
   for (const slots of state.actual.get(guid)?.values() ?? []) {
     if (recordsOf(slots).some(({ definition = 1 }) => definition !== generation)) return false;

@@ -15,7 +15,7 @@ import { refuseBypass, sidecarsLeftOut } from '../workloads/without-sidecars.ts'
 
 const guidMaxChars = 100;
 
-/** `web-before-3`. A task of that name may be there from an earlier try. */
+/** Returns a name such as `web-before-3`, with a suffix if an earlier attempt used it. */
 export function taskName({ tasks }: ClusterState, guid: string, definition: number): TaskGuid {
   const name = `${guid.slice(0, guidMaxChars)}-before-${definition}`;
   for (let number = 2, free = name; ; free = `${name}-${number++}`) {
@@ -25,7 +25,7 @@ export function taskName({ tasks }: ClusterState, guid: string, definition: numb
 
 const isOfOneInstance = (mount: Mount): boolean => mount.kind === 'volume' && mount.each === true;
 
-/** What the service has and the command does not get. */
+/** Notes on what the command does not inherit from the service. */
 export const leftOutBefore = (next: DesiredLrp): string[] => [
   ...(next.mounts ?? [])
     .filter(isOfOneInstance)
@@ -36,7 +36,10 @@ export const leftOutBefore = (next: DesiredLrp): string[] => [
   ...sidecarsLeftOut('the pre-update command', next),
 ];
 
-/** It has the new image, environment, mounts, options and network rules, but no ports or checks. The old instances still hold the devices. */
+/**
+ * The task gets the new image, environment, mounts, options and network rules. It gets no ports, checks or devices,
+ * since the old instances still hold the devices.
+ */
 export function taskBefore(
   state: ClusterState,
   next: DesiredLrp,

@@ -1,4 +1,4 @@
-/** Updates over HTTP: what begins, what is refused, and what the next operator learns. */
+/** Tests updates over HTTP: starting, validation and concurrent operators. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import { buildActual, buildCell, buildDesired, clusterRecords } from '../../../test/kit/builders.ts';
@@ -51,7 +51,7 @@ const seed = (key: string, noun: RecordValue) => server.seed({ puts: [{ key, val
 const messages = (): string[] => [...server.replica.state.events.values()].map(({ message }) => message);
 const second = { change: { image: 'web:2' } };
 
-test('it writes the definition with its author, and the instances keep theirs until they are replaced', async () => {
+test('stores the new definition and its author, while instances keep the old one until replaced', async () => {
   const begun = await begin({ ...second, message: 'new logo', atOnce: 2 });
   expect(begun).toMatchObject({ definition: 2, fields: ['image'], id: rollout()?.id });
   expect(wanted()).toMatchObject({ generation: 2, image: 'web:2', instances: 2 });
@@ -67,7 +67,7 @@ test('it writes the definition with its author, and the instances keep theirs un
   expect(messages()).toEqual(['update to version 2: image web:1 → web:2 (new logo)']);
 });
 
-test('number 1 has the author of the LRP', async () => {
+test("attributes version 1 to the LRP's creator", async () => {
   const guid = 'mine' as ProcessGuid;
   await server.client.call('desireLrp', { body: { guid, image: 'busybox' } }, limits);
   await begin({ change: { memoryMb: 64 } }, guid);
@@ -78,7 +78,7 @@ test('number 1 has the author of the LRP', async () => {
   ]);
 });
 
-describe('it is refused, and nothing changes,', () => {
+describe('rejects an update without changing anything', () => {
   test.each<[string, UpdateRequest, object]>([
     [
       'with another definition than was shown',
@@ -113,7 +113,7 @@ describe('it is refused, and nothing changes,', () => {
     expect(await refusal(planned(second))).toMatchObject(removed);
   });
 
-  test('while an older host is there, which is named. So is everything with an entrypoint', async () => {
+  test('while an older host is present, naming the host, and also rejects custom entrypoints', async () => {
     const entrypoint = ['/start'];
     const create = () =>
       server.client.call('desireLrp', { body: { guid: 'new', image: 'busybox', entrypoint } }, limits);
@@ -175,7 +175,7 @@ test.each([
   [10, 1],
   [11, 1],
   [35, 3],
-])('of %i instances, %i at a time are replaced unless somebody says otherwise', async (instances, atOnce) => {
+])('with %i instances, replaces %i at a time by default', async (instances, atOnce) => {
   await begin({ ...second, instances });
   expect(rollout()).toMatchObject({
     atOnce,
@@ -184,8 +184,8 @@ test.each([
   });
 });
 
-describe('while one goes on', () => {
-  test('the second operator learns what runs, and may take over. It returns to what is known to work', async () => {
+describe('during an update', () => {
+  test('a second update needs takeOver, and keeps the last good version as its rollback target', async () => {
     await begin(second);
     const third: UpdateRequest = { change: { image: 'web:3' } };
     const refused = {
@@ -206,13 +206,13 @@ describe('while one goes on', () => {
     expect(rollout()?.change).toMatchObject({ from: 1, to: 3 });
   });
 
-  test('two at the same moment: one begins', async () => {
+  test('only one of two concurrent updates starts', async () => {
     const results = await Promise.allSettled([begin(second), begin({ change: { image: 'web:3' } })]);
     expect(results.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
     expect(server.replica.state.definitions.get(web)?.size).toBe(2);
   });
 
-  test('no restart begins or ends, and during a restart no update begins', async () => {
+  test('restarts cannot be started or stopped, and a restart likewise blocks updates', async () => {
     await begin(second);
     expect(await refusal(restart())).toMatchObject({
       message: expect.stringMatching(/^an update of "web" to /),
@@ -235,7 +235,7 @@ describe('while one goes on', () => {
     expect(view.rollout).toMatchObject({ phase: 'replacing', of: 5, from: 1, to: 2 });
   });
 
-  test('a paused update is a problem of its LRP', async () => {
+  test('a paused update is reported as a problem', async () => {
     await begin(second);
     await steer('pause');
     const { problemList, problems, verdict } = await server.client.call('status', {}, limits);
@@ -251,7 +251,7 @@ describe('while one goes on', () => {
     });
   });
 
-  test('operators pause it, continue it and go back. To ask twice changes nothing', async () => {
+  test('pause, continue and abort are idempotent', async () => {
     expect(await refusal(steer('pause'))).toMatchObject({ message: 'no update of "web" is in progress' });
     await begin(second);
     const phases: (string | undefined)[] = [];
@@ -277,7 +277,7 @@ describe('while one goes on', () => {
   });
 });
 
-describe('a command before it', () => {
+describe('a pre-update command', () => {
   const migrated: UpdateRequest = { ...second, before: ['migrate', '--all'] };
   const task = (name: string) => server.replica.state.tasks.get(name as TaskGuid)?.value;
 
@@ -294,7 +294,7 @@ describe('a command before it', () => {
     expect(view.rollout).toMatchObject({ phase: 'preparing', before: 'web-before-2' });
   });
 
-  test('never runs beside another one. Who takes over waits for it', async () => {
+  test('never runs concurrently with another, and a superseding update waits for it', async () => {
     await begin(migrated);
     const third: UpdateRequest = { change: { image: 'web:3' }, takeOver: true };
     const refused = { hint: 'wait for the task to finish, or cancel it: skep task cancel web-before-2' };
@@ -317,11 +317,11 @@ describe('a command before it', () => {
   });
 });
 
-test('the last 20 definitions are kept, and those that something runs or returns to', async () => {
+test('keeps the last 20 definitions, plus any that are running or are rollback targets', async () => {
   for (let number = 2; number <= 24; number++) {
     await begin({ change: { image: `web:${number}` } });
     const latest = server.replica.state.rollouts.get(web)!.value;
-    // Instance 1 still runs the third.
+    // Instance 1 stays on definition 3.
     const definition = Math.min(number, 3);
     const now = buildActual({ index: 1, cellId: 'a', state: 'RUNNING', definition });
     await server.seed({
@@ -354,7 +354,7 @@ test('a definition of an earlier LRP with this name is not in the history', asyn
   expect(await history()).toMatchObject([{ image: 'web:2' }, { image: 'web:1' }]);
 });
 
-test('the command before an update has the network rules of its service, which an older cell would ignore', async () => {
+test("the pre-update command gets its service's network rules, and is rejected if a cell would ignore them", async () => {
   const service = { mayReach: ['mail'], egress: [] };
   const records = clusterRecords({ desired: [buildDesired({ image: 'web:1', service })] });
   await server.seed({ puts: records.map(([key, value]) => ({ key, value })) });

@@ -1,4 +1,4 @@
-/** Changes what an LRP runs. The brain replaces the instances and judges the new ones. */
+/** Changes an LRP's definition. The brain replaces the instances and verifies the new ones. */
 
 import type { RouteOutput } from '../../api/endpoints.ts';
 import { watchChanges } from '../../api/images/watch-text.ts';
@@ -41,7 +41,7 @@ import { taskBefore, taskName } from './update-task.ts';
 interface Begun {
   readonly definition: number;
   readonly fields: string[];
-  /** Absent: there was nothing to replace. */
+  /** Absent if there was nothing to replace. */
   readonly id?: string;
 }
 
@@ -70,7 +70,7 @@ function mountsAfter(state: ClusterState, shown: DesiredLrp, { change, to }: Upd
   return { mounts: change?.mounts ?? mounts, sidecars: change?.sidecars ?? sidecars };
 }
 
-/** The same when the exact image is known. */
+/** Starts an update whose image digest is already resolved. */
 export async function beginUpdate(
   context: ApiContext,
   shown: DesiredLrp,
@@ -216,7 +216,7 @@ function scaledText(before: DesiredLrp, next: DesiredLrp): string[] {
   return before.instances === next.instances ? [] : [`instances ${before.instances} → ${next.instances}`];
 }
 
-/** The event keeps the diff, because the definitions may go before somebody asks what happened. */
+/** Stores the diff in the event, which may outlast the definitions. */
 function causeOf(before: DesiredLrp, next: DesiredLrp, { to, message: note }: UpdateRequest) {
   const all = shownDifferences(before, next);
   return {
@@ -230,7 +230,7 @@ function causeOf(before: DesiredLrp, next: DesiredLrp, { to, message: note }: Up
   };
 }
 
-/** It names fields but no values, because these may be secret. */
+/** Lists changed fields without their values, which may be secret. */
 function describe(
   before: DesiredLrp,
   { next, fields, isDone }: RequestedUpdate,

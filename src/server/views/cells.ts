@@ -1,7 +1,4 @@
-/**
- * The list of cells. It also has cells that are away, if they still hold work, are expected back, or were cordoned or
- * drained.
- */
+/** The cell list. Includes offline cells that still have workloads, are expected back, or are cordoned or drained. */
 
 import type { HostMetrics } from '../../api/cells/usage-shapes.ts';
 import type { RowHealth } from '../../api/workloads/row-health.ts';
@@ -49,7 +46,7 @@ function cellState({ presence, spec, claims, tasks }: Known): string {
   return spec?.cordon === undefined ? 'ready' : 'cordoned';
 }
 
-/** How many names of what ran there a reason has. */
+/** Maximum number of workloads named in a reason. */
 const namedMax = 3;
 
 function healthOf(state: ClusterState, cellId: CellId, cell: Known, metrics: LiveMetrics): RowHealth {

@@ -20,7 +20,7 @@ const whyOf = (event: Partial<ClusterEvent>): unknown => {
   return eventsSource().values(state, id)?.['why'];
 };
 
-test('a crash is told with the last words of the program, wherever they stand', () => {
+test("describes a crash with the program's error line, from either the cause or the message", () => {
   const words = 'exit 3: cannot open /etc/mailer.conf';
   expect(whyOf({ cause: { code: 'exited', status: 3 } })).toBe(words);
   expect(whyOf({ cause: { code: 'exited', status: 3, line: 'no such file' } })).toBe('exit 3: no such file');
@@ -28,7 +28,7 @@ test('a crash is told with the last words of the program, wherever they stand', 
   expect(whyOf({ type: 'lrp.changed' })).toBe('');
 });
 
-test('the row of an alert leads to the story of its problem', () => {
+test("an alert's row links to the subject of its problem", () => {
   const cause = { code: 'cell.lost', subject: 'a' };
   const sent: ClusterEvent = { v: 1, at: 1, type: 'alert.sent', subject: 'ops', message: 'sent', cause };
   const state = buildState({ raw: { [eventKey(1, 'x')]: encode('event', sent) } });

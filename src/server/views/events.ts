@@ -14,7 +14,7 @@ function isInScope(event: ClusterEvent, { guid, subject, cell }: Scope): boolean
 const isOfCell = (event: ClusterEvent, cell: string): boolean =>
   event.cellId === cell || event.subject === cell;
 
-/** A crash in a few words. The message of the event has its whole last output. */
+/** A short crash summary. The event's message has the full last output. */
 const whyCrashed = (event: ClusterEvent): string =>
   event.type === 'instance.crashed' && event.cause !== undefined ? eventText(event) : '';
 
@@ -25,7 +25,7 @@ function aboutOf(event: ClusterEvent): string {
 }
 
 export function eventsSource(): ViewSource {
-  /** The ids that were reported. The event log drops events without saying so. */
+  /** The IDs reported so far, tracked because the event log drops events without notification. */
   let told: string[] = [];
 
   return {
@@ -60,7 +60,7 @@ export function eventsSource(): ViewSource {
         at: event.at,
         type: event.type,
         subject: clipText(event.subject),
-        // All roles share these rows, and a filter would give hidden text away.
+        // Redact for everyone: all roles share these rows, and a filter could reveal hidden text.
         message: clipText(withoutExecArguments(event.type, event.message)),
         cell: event.cellId ?? '',
         actor: clipText(event.actor ?? ''),

@@ -1,4 +1,4 @@
-/** Answers one view, for scripts and for people who do not use the terminal UI. */
+/** Serves a view as a single response, for scripts and other clients outside the terminal UI. */
 
 import { validate } from '../../api/validation.ts';
 import { viewQuerySchema } from '../../api/views/view-shapes.ts';

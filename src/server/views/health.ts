@@ -1,4 +1,4 @@
-/** What the columns `health` and `why` need besides the records of a row. */
+/** Context needed to compute the `health` and `why` columns. */
 
 import type { RowFacts, RowHealth } from '../../api/workloads/row-health.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -9,7 +9,7 @@ import type { LiveMetrics } from '../live-metrics.ts';
 import type { LrpCounter } from './lrp-counts.ts';
 import { clipText, type Values } from './source.ts';
 
-/** What the sources of rows share. */
+/** Dependencies shared by all row sources. */
 export interface SourceContext {
   readonly counter: LrpCounter;
   readonly figures: LiveMetrics;

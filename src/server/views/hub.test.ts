@@ -9,7 +9,7 @@ import { applicationKey, eventKey, eventPrefix } from '../../store/core/keys.ts'
 import { ViewHub } from './hub.ts';
 import type { Lease } from './window.ts';
 
-/** A clock whose time also passes by being asked, so that a slice of work ends after some rows. */
+/** A clock that advances on every read, so a work slice ends after a few rows. */
 function workingClock(): VirtualClock & { costMs: number } {
   const clock = virtualClock(builtAt);
   let spent = 0;
@@ -38,8 +38,8 @@ const fill = (count: number): void => {
   replica.put({ actual: Array.from({ length: count }, (_, index) => buildActual({ index })) });
 };
 
-describe('orders that are shared', () => {
-  test('the same query has the same order, another has its own of the same population', () => {
+describe('shared lists', () => {
+  test('identical queries share a list, and a different sort shares only the population', () => {
     const [first, second] = [acquire(), acquire()];
     expect(second.order).toBe(first.order);
     const sorted = acquire({ sort: { column: 'cell', descending: true } });
@@ -49,7 +49,7 @@ describe('orders that are shared', () => {
     expect(hub.openOrders).toBe(3);
   });
 
-  test('one that nobody looks at is kept for 30 s, and then nothing is followed any more', async () => {
+  test('keeps an unused list for 30 s, then unsubscribes', async () => {
     const first = acquire();
     expect(replica.listeners).toBe(1);
     first.release();
@@ -66,7 +66,7 @@ describe('orders that are shared', () => {
     expect(clock.pendingTimers).toBe(0);
   });
 
-  test('one too many is refused; those that nobody looks at make room', () => {
+  test('rejects a list over the limit unless an unused one can be evicted', () => {
     const leases = Array.from({ length: 64 }, (_, at) => acquire({ filter: `web/${at}` }));
     expect(() => acquire({ filter: 'more' })).toThrow('is at capacity');
     leases[3]?.release();
@@ -74,7 +74,7 @@ describe('orders that are shared', () => {
     expect(hub.openOrders).toBe(64);
   });
 
-  test('a filter that makes no sense leaves nothing behind', () => {
+  test('an invalid query leaks no resources', () => {
     expect(() => acquire({ filter: '[' })).toThrow('missing closing ]');
     expect(() => acquire({ sort: { column: 'nothing', descending: false } })).toThrow('no column');
     expect(hub.openOrders).toBe(0);
@@ -83,14 +83,14 @@ describe('orders that are shared', () => {
 });
 
 describe('work', () => {
-  test('what is small is there at once', () => {
+  test('builds a small list immediately', () => {
     fill(20);
     const lease = acquire();
     expect(lease.population.progress(lease.order)).toBeUndefined();
     expect(lease.order.size).toBe(20);
   });
 
-  test('what is large is made in slices, and tells how far it is', async () => {
+  test('builds a large list in slices and reports progress', async () => {
     fill(1_000);
     clock.costMs = 4;
     let told = 0;
@@ -104,7 +104,7 @@ describe('work', () => {
     expect(told).toBeGreaterThan(10);
   });
 
-  test('what changes while it is made is in it', async () => {
+  test('includes changes made while the list is being built', async () => {
     fill(1_000);
     clock.costMs = 4;
     const lease = acquire();
@@ -116,14 +116,14 @@ describe('work', () => {
     expect(lease.population.counts).toEqual({ UNCLAIMED: 1_000, CLAIMED: 1 });
   });
 
-  test('half an order is dropped with whoever asked for it', () => {
+  test('drops an unfinished list when its last view closes', () => {
     fill(1_000);
     clock.costMs = 4;
     acquire().release();
     expect(hub.openOrders).toBe(0);
   });
 
-  test('a listener that asks for more work is not forgotten', async () => {
+  test('processes changes made by a listener', async () => {
     const lease = acquire({}, () => {
       if (replica.state.desired.size === 0)
         replica.put({ desired: [buildDesired()], actual: [buildActual({ index: 7 })] });
@@ -143,7 +143,7 @@ describe('work', () => {
     expect(lease.population.size).toBe(1);
   });
 
-  test('a filter by age lets rows go as time goes by', async () => {
+  test('an age filter drops rows as time passes', async () => {
     replica.put({
       actual: [buildActual({ index: 0, since: builtAt }), buildActual({ index: 1, since: builtAt + 60_000 })],
     });
@@ -155,7 +155,7 @@ describe('work', () => {
     expect(told).toBeGreaterThan(0);
   });
 
-  test('events that the journal drops go', async () => {
+  test('removes events that the event log drops', async () => {
     const event = (at: number) => ({ v: 1, type: 'lrp.changed', at, subject: 'web', message: '' }) as const;
     replica.write({ [eventKey(2, 'a')]: event(2), [eventKey(1, 'a')]: event(1) });
     const lease = acquire({ kind: 'events' });
@@ -173,7 +173,7 @@ describe('work', () => {
   });
 });
 
-test('views have a bounded number of places', () => {
+test('limits the number of open views', () => {
   const leave = Array.from({ length: 256 }, () => hub.enter());
   expect(() => hub.enter()).toThrow('limit of 256 open views');
   leave[0]?.();
@@ -204,12 +204,12 @@ describe('the overview of LRPs', () => {
     });
   });
 
-  test('has the services of applications and what is not well, and fills up with others', () => {
+  test('includes application services and unhealthy LRPs, then fills up with others', () => {
     addShop();
     expect(keys(overview())).toEqual(['calm-00', 'calm-01', 'shop_web', 'zebra']);
   });
 
-  test('follows who breaks, who gets well, and a new application', async () => {
+  test('updates when LRPs fail or recover, and when an application is added', async () => {
     const lease = overview();
     replica.put({ actual: [running('zebra'), buildActual({ guid: 'calm-40' }), running('calm-41')] });
     addShop();

@@ -50,17 +50,13 @@ export function createSource(kind: ViewKind, context: SourceContext): ViewSource
   }
 }
 
-// Users type regular expressions here. RE2 runs them, because its time grows only in proportion to the text. So no
-// expression can block the server.
+// User-supplied regular expressions run on RE2, which takes linear time, so none can block the server.
 
 const sourceMaxChars = 300;
 /** The largest compiled expression. Together with the length of a row, it limits the time of one match. */
 const programMax = 300;
 
-/**
- * Ignores capital letters and matches anywhere in the text. Throws `InvalidRequest` when the expression is invalid or
- * too large.
- */
+/** Case-insensitive and unanchored. Throws `InvalidRequest` if the expression is invalid or too large. */
 export function compileRegex(source: string): (text: string) => boolean {
   if (source.length > sourceMaxChars) {
     throw tooLarge(
@@ -80,8 +76,7 @@ function compile(source: string): RE2JS {
   try {
     return RE2JS.compile(source, RE2JS.CASE_INSENSITIVE);
   } catch (error) {
-    // The message quotes the expression with the part that Skep added: `error parsing regexp: missing closing ):
-    // `(?i)web(``.
+    // Strip the prefix and the quoted expression, which includes the `(?i)` flag that Skep added.
     const reason = messageOf(error)
       .replace(/^error parsing regexp: /, '')
       .replace(/: `[^`]*`$/s, '');
@@ -89,23 +84,23 @@ function compile(source: string): RE2JS {
   }
 }
 
-/** How long it works at a time. Then other work gets its turn. */
+/** How long to work before yielding to the event loop. */
 const sliceMs = 8;
 const pauseMs = 1;
 /** A list without views is kept for some time, because users go back and forth. */
 const lingerMs = 30_000;
 /** How often filters by age run again. */
 const agePassMs = 10_000;
-/** How often views are told of changed metrics. */
+/** How often views are notified of changed metrics. */
 const metricsMs = 2_000;
-/** How often rows move whose metrics have changed. */
+/** How often rows with changed metrics are re-sorted. */
 const sortAgainMs = 4_000;
 /**
- * All rows are looked at again, too, because metrics get too old, and starts too late, without any news. That takes a
- * long list longer, so that it costs little.
+ * All rows are also re-evaluated periodically, because metrics expire and starts become overdue without an event. This
+ * rate spaces out the passes for long lists.
  */
 const sortedRowsPerMs = 4;
-/** How many lists are kept, and how many rows they have together. 3,000,000 rows use about 350 MB. */
+/** Limits on the number of lists and their total rows. 3,000,000 rows use about 350 MB. */
 const ordersMax = 64;
 const rowsMax = 3_000_000;
 
@@ -120,13 +115,13 @@ interface Held {
   readonly listeners: Set<() => void>;
   linger?: Timer;
   refresh?: Timer;
-  /** When all rows were last filtered and sorted, and when only those whose metrics had changed. */
+  /** Times of the last full re-sort and the last re-sort of rows with changed metrics. */
   readonly sorted: { allAt: number; someAt: number };
 }
 
 interface ViewHubOptions {
   readonly replica: Replica;
-  /** Absent: no cell reports any. */
+  /** If omitted, views have no metrics. */
   readonly figures?: LiveMetrics | undefined;
   readonly clock: Clock;
   readonly log: Log;
@@ -159,7 +154,7 @@ export class ViewHub {
     return this.#held.size;
   }
 
-  /** Reserves a place for one view. Returns a function that frees it. Throws `Busy` when there is none. */
+  /** Reserves a slot for a view and returns a function that releases it. Throws `Busy` if none is free. */
   enter(): () => void {
     if (this.#views >= viewsMax) {
       throw new SkepError('Busy', `this server has reached its limit of ${viewsMax} open views`, {
@@ -173,19 +168,19 @@ export class ViewHub {
   }
 
   /**
-   * The list for a query. It may still be in the making. Throws `InvalidRequest` for an invalid query, and `Busy` when
-   * there is no room for another list.
-   * @param onChange called after a change of rows or counts. It must not throw
+   * Returns the list for a query, which may still be building. Throws `InvalidRequest` for an invalid query, and `Busy`
+   * at capacity.
+   * @param onChange called when rows or counts change; must not throw
    */
   acquire(query: CheckedQuery, onChange: () => void): Lease {
     const name = nameOf(query);
     const known = this.#held.get(name);
-    // While nobody looked, nobody noted whose metrics have changed.
+    // Metric changes are not tracked while a list is idle, so force a full re-sort.
     if (known?.listeners.size === 0) known.sorted.allAt = Number.NEGATIVE_INFINITY;
     const held = known ?? this.#open(name, query);
     held.linger?.cancel();
     delete held.linger;
-    // Two views may pass the same function.
+    // Wrap the callback, because two views may pass the same function.
     const listener = (): void => onChange();
     held.listeners.add(listener);
     return {
@@ -222,7 +217,7 @@ export class ViewHub {
     const held: Held = { name, population, order, listeners: new Set(), sorted: { allAt: now, someAt: now } };
     this.#held.set(name, held);
     if (spec.filter.usesTime || source.measured !== undefined) this.#refreshLater(held);
-    // A short list is complete at once.
+    // Run one slice now, so short lists are ready immediately.
     this.#slice([population]);
     this.#work();
     return held;
@@ -237,7 +232,7 @@ export class ViewHub {
     };
   }
 
-  /** Drops lists without views to make room. Throws `Busy` when that is not enough. */
+  /** Evicts unused lists to free capacity. Throws `Busy` if that is not enough. */
   #makeRoom(rows: number): void {
     const isFull = (): boolean => this.#held.size >= ordersMax || this.#rows() + rows > rowsMax;
     for (const held of this.#held.values()) {
@@ -312,7 +307,7 @@ export class ViewHub {
     }
   }
 
-  /** Has the containers of these rows measured more often, because somebody looks at them. */
+  /** Requests faster sampling for the containers in these visible rows. */
   lookCloser({ population }: Lease, keys: Iterable<string>): void {
     const { source } = population;
     if (source.measured === undefined || this.#figures.isEmpty) return;
@@ -348,7 +343,7 @@ export class ViewHub {
       const isDone = !busy.some(({ hasWork }) => hasWork);
       if (isDone) this.#working = false;
       for (const { population, listeners } of this.#held.values()) {
-        // While a list is only sorted again, its views keep the old order until that is done.
+        // During a re-sort, views keep the old order until it finishes.
         const isSorted = busy.includes(population) && !population.hasWork;
         if (isSorted || changed.includes(population)) for (const listener of listeners) listener();
       }
@@ -356,7 +351,7 @@ export class ViewHub {
     }
   }
 
-  /** Works on all lists in turns, row by row, for a limited time. */
+  /** Processes the lists round-robin, one row at a time, for one time slice. */
   #slice(populations: readonly Population[]): void {
     const now = this.#clock.now();
     const until = this.#clock.monotonic() + sliceMs;

@@ -25,10 +25,10 @@ function* claimsOn(state: ClusterState, cell: string): Generator<string> {
   }
 }
 
-/** Remembers what it needs to find all affected rows. Each list has its own. */
+/** Tracks the state needed to find affected rows. Each list has its own instance. */
 export class InstanceKeys {
   readonly #roster = new RosterChanges();
-  /** Labels belong to the LRP. This holds those that a filter has used, to notice when they change. */
+  /** The LRP labels that a filter has read, kept to detect changes. */
   readonly #asked = new Map<ProcessGuid, string>();
   /** Rows of suspect and evacuating instances. */
   readonly #extras = new Set<string>();

@@ -19,7 +19,7 @@ import { InstanceKeys, keyOf } from './instance-keys.ts';
 import { instanceState } from './lrp-counts.ts';
 import { clipText, noLabels, type Scope, usedValues, type ViewSource, valuesOf } from './source.ts';
 
-/** All records of the row's index. This runs for every row of a new list, so it makes no array from the key. */
+/** Returns all records at the row's index. Avoids `split`, since it runs for every row of a new list. */
 function slotsOf(state: ClusterState, key: string): ActualSlots | undefined {
   const slash = key.indexOf('/');
   const second = key.indexOf('/', slash + 1);

@@ -5,7 +5,7 @@ import { defaults } from '../../model/defaults.ts';
 import { actualKey } from '../../store/core/keys.ts';
 import { LrpCounter, noCounts } from './lrp-counts.ts';
 
-test('the counts of a large LRP are kept, and equal those that are counted anew', () => {
+test("a large LRP's cached counts match a fresh count", () => {
   const indexes = Array.from({ length: 1_500 }, (_, index) => index);
   const replica = stateReplica({
     desired: [buildDesired()],
@@ -28,7 +28,7 @@ test('the counts of a large LRP are kept, and equal those that are counted anew'
   expect(kept.of(replica.state, guid).counts).toEqual({ ...noCounts(), unclaimed: 1 });
 });
 
-test('a large LRP names its worst instance without a walk, and forgets crashes of long ago', () => {
+test("finds a large LRP's worst instance without a scan, and ignores old crashes", () => {
   const indexes = Array.from({ length: 1_500 }, (_, index) => index);
   const running = { state: 'RUNNING', cellId: 'c', routable: true } as const;
   const replica = stateReplica({ actual: indexes.map((index) => buildActual({ index, ...running })) });

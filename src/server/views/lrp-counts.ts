@@ -1,6 +1,6 @@
 /**
- * How the instances of an LRP are: how many are in each state, and which of them needs somebody most. Small LRPs are
- * counted when somebody asks. For large ones the counts are kept, so that one change costs one step.
+ * Counts an LRP's instances by state and finds the worst one. Small LRPs are counted on demand. Large ones are cached
+ * and updated incrementally.
  */
 
 import type { LrpSituation } from '../../api/workloads/row-health.ts';
@@ -28,7 +28,7 @@ export function instanceState(actual: ActualLrp): string {
   return actual.state;
 }
 
-/** The counts of an LRP are kept when it has more instances than this. */
+/** Counts are cached for LRPs with more instances than this. */
 const keptAbove = 100;
 
 /** By state, as in view-columns.ts. */
@@ -36,7 +36,7 @@ export interface LrpCounts {
   ready: number;
   notReady: number;
   claimed: number;
-  /** All instances without a place. `unplaced`: those for which none was found. */
+  /** All unassigned instances. `unplaced` counts those that could not be scheduled. */
   unclaimed: number;
   unplaced: number;
   crashed: number;
@@ -74,7 +74,7 @@ const fields: Readonly<Record<string, readonly (keyof LrpCounts)[]>> = {
   STOPPING: ['stopping'],
 };
 
-/** What was counted of one index. */
+/** One index's contribution to the counts. */
 interface Seen {
   readonly states: readonly string[];
   readonly crashes: number;
@@ -82,7 +82,7 @@ interface Seen {
   readonly trouble: InstanceProblem | undefined;
 }
 
-/** Most indexes are like this, so they share it. */
+/** Shared by all healthy indexes, which are the majority. */
 const healthy: Seen = { states: ['RUNNING'], crashes: 0, serves: true, trouble: undefined };
 
 function see(slots: ActualSlots): Seen {
@@ -99,13 +99,13 @@ export class LrpTally {
   readonly counts = noCounts();
   /** The crash counts of all instances together. */
   crashes = 0;
-  /** How many indexes do their work. */
+  /** Number of indexes that are serving. */
   serving = 0;
   records = 0;
-  /** Who had the trouble first comes first. Most LRPs have none. */
+  /** Indexes by problem, oldest first. Allocated lazily, since most LRPs have none. */
   #troubled: Map<InstanceProblem, Set<number>> | undefined;
 
-  /** Replaces what was counted of an index. */
+  /** Replaces an index's contribution to the counts. */
   recount(index: number, before: Seen | undefined, now: Seen | undefined): void {
     if (before !== undefined) this.#count(before, -1);
     if (now !== undefined) this.#count(now, 1);
@@ -119,8 +119,8 @@ export class LrpTally {
   }
 
   /**
-   * The index that needs somebody most.
-   * @param held all records of the LRP
+   * Returns the index with the most serious problem.
+   * @param held all of the LRP's records
    */
   worst(held: ReadonlyMap<number, ActualSlots> | undefined, now: Millis): LrpSituation['worst'] {
     if (this.#troubled === undefined) return undefined;
@@ -152,7 +152,7 @@ interface Kept {
 export class LrpCounter {
   readonly #kept = new Map<ProcessGuid, Kept>();
 
-  /** Receives every change, before anybody asks for the counts. */
+  /** Must be called for every change before the counts are read. */
   touch(touched: Touched, state: ClusterState): void {
     if (touched.all) return this.forget();
     if (this.#kept.size === 0) return;
@@ -165,7 +165,7 @@ export class LrpCounter {
     }
   }
 
-  /** Drops all counts, because it will not receive changes any more. */
+  /** Drops the cached counts. Call it when changes are no longer tracked. */
   forget(): void {
     this.#kept.clear();
   }

@@ -1,4 +1,4 @@
-/** The list of LRPs: how many instances are wanted, and how many there are. */
+/** The LRP list, with desired and actual instance counts. */
 
 import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import { lrpHealth, type RowHealth } from '../../api/workloads/row-health.ts';
@@ -67,10 +67,10 @@ function guidsOn(state: ClusterState, cell: string): Set<string> {
   return guids;
 }
 
-/** The metrics of larger LRPs are sums of many, and hardly change within 15 s. */
+/** Larger LRPs are not sampled faster, since their totals barely change within 15 s. */
 const measuredMax = 100;
 
-/** Which LRPs a list has. */
+/** Selects the LRPs in a list. */
 function membersOf({
   counter,
 }: SourceContext): Pick<ViewSource, 'scopes' | 'keys' | 'touched' | 'estimate' | 'stateOf'> {

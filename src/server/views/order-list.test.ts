@@ -4,7 +4,7 @@ import { OrderList } from './order-list.ts';
 
 const ascending = (a: number, b: number): number => a - b;
 
-test('whatever is put in and taken out, it equals a sorted array', () => {
+test('matches a sorted array after any sequence of adds and removes', () => {
   const moves = fc.array(fc.tuple(fc.boolean(), fc.nat(4_000)), {
     maxLength: 6_000,
     minLength: 0,
@@ -37,7 +37,7 @@ test('whatever is put in and taken out, it equals a sorted array', () => {
 test.each<[string, (place: number) => number]>([
   ['in order', (place) => place],
   ['backwards', (place) => 5_000 - place],
-])('what comes %s', (_how, numberAt) => {
+])('sorts entries added %s', (_how, numberAt) => {
   const list = new OrderList<number>(ascending);
   for (let place = 0; place < 5_000; place++) list.add(numberAt(place));
   const low = Math.min(numberAt(0), numberAt(4_999));

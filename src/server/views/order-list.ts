@@ -1,7 +1,4 @@
-/**
- * A long sorted list. To add, remove or find an entry is fast, even with 250,000 entries. The list is kept in pieces of
- * limited length.
- */
+/** A sorted list stored in bounded chunks, so that adding, removing and finding stay fast with 250,000 entries. */
 
 /** A longer piece is split into two. */
 const pieceMax = 512;
@@ -113,7 +110,7 @@ export class OrderList<T> {
   }
 }
 
-/** When entries come in order, the full piece stays as it is. Otherwise it is split in the middle. */
+/** Splits at the end for in-order appends, which keeps chunks full, and otherwise in the middle. */
 function splitAt(piece: readonly unknown[], place: number): number {
   return place === piece.length - 1 ? piece.length - 1 : piece.length >>> 1;
 }

@@ -10,7 +10,7 @@ import type { ViewFilter } from './core/view-filter.ts';
 import { type Compare, OrderList } from './order-list.ts';
 import type { ViewSource } from './source.ts';
 
-/** A row that exists. */
+/** A reference to an existing row. */
 export interface Ref {
   readonly key: string;
   /** The key for sorting. */
@@ -18,7 +18,7 @@ export interface Ref {
   state: string;
 }
 
-/** How many sort keys of texts are remembered. */
+/** Size of the text sort key cache. */
 const sortTextsMax = 5_000;
 
 type SortValue = string | number | null;
@@ -59,7 +59,7 @@ export class Order {
     return this.#list.size;
   }
 
-  /** By which metrics rows come, go or move. Undefined: by none. */
+  /** The metrics that affect this list's filter or sort order, if any. */
   get usedFigures(): MetricsSubject | undefined {
     const { filter, column } = this.spec;
     if (filter.usesFigures) return 'any';
@@ -74,7 +74,7 @@ export class Order {
     this.#sortTexts.clear();
   }
 
-  /** Moves the row to its place, or removes it when it does not pass the filter. */
+  /** Inserts or repositions the row, or removes it if it does not match the filter. */
   put(ref: Ref, state: ClusterState, now: number): void {
     if (this.#members === undefined) {
       this.#list.add(ref);
@@ -99,8 +99,8 @@ export class Order {
   }
 
   /**
-   * -1 when the row is not in the list.
-   * @param ref undefined: there is no row with this key
+   * Returns -1 if the row is not in the list.
+   * @param ref undefined if the row does not exist
    */
   placeOf(ref: Ref | undefined): number {
     if (ref === undefined) return -1;
@@ -119,7 +119,7 @@ export class Order {
     if (filter.isEmpty && this.#byKey) return ref;
     const source = this.#source;
     if (filter.isEmpty && column.format === 'health' && source.healthOf !== undefined) {
-      // People see this list first, so it must not need all values of each row.
+      // Fast path for the first list that users see: avoid computing whole rows.
       const health = source.healthOf(state, ref.key);
       return health && this.#entry(ref, health);
     }
@@ -142,7 +142,7 @@ export class Order {
     return { key, order, value: this.#sortValue(this.spec.column, value) };
   }
 
-  /** When sorted by age, the youngest row comes first. It has the largest time. */
+  /** Ages are timestamps, negated so that the youngest row sorts first. */
   #sortValue({ format }: ViewColumn, value: Scalar): SortValue {
     if (format === 'health') return value === 'bad' ? 0 : value === 'warn' ? 1 : 2;
     if (value === null || value === '') return null;

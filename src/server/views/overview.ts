@@ -1,13 +1,13 @@
-/** Chooses the LRPs for the first page of the terminal UI, without a look at all the others. */
+/** Selects the LRPs for the terminal UI's first page without scanning them all. */
 
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
-/** Each list has its own, because it remembers which LRPs have filled it. */
+/** Each list needs its own instance, which remembers the selected LRPs. */
 export class Overview {
   readonly #kept = new Set<ProcessGuid>();
 
-  /** Begins anew. Applications come first, so that other LRPs get only the room that they leave. */
+  /** Resets the selection. Application services come first, and other LRPs fill the remaining slots. */
   keys(state: ClusterState, most: number): ProcessGuid[] {
     this.#kept.clear();
     const first: ProcessGuid[] = [];
@@ -15,7 +15,7 @@ export class Overview {
     return [...servicesOf(state), ...first, ...state.lrpWatch.unwell.keys()];
   }
 
-  /** Gives the LRP a place if there is room for it. */
+  /** Adds the LRP if a slot is free, and returns whether it is listed. */
   admit(state: ClusterState, guid: ProcessGuid, most: number): boolean {
     const desired = state.desired.get(guid)?.value;
     if (desired === undefined) this.#kept.delete(guid);

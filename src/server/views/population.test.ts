@@ -57,7 +57,7 @@ function finish(population: Population): void {
   while (population.hasWork) population.step(now);
 }
 
-/** Everything that clients can see of an order. */
+/** Everything that clients can observe about a sorted list. */
 function seen(replica: StateReplica, population: Population, order: Order) {
   const keys = order.keys(0, 10_000);
   return {
@@ -82,7 +82,7 @@ const states: readonly ActualChange[] = [
   { state: 'RUNNING', cellId: 'cell-1', retire: { reason: 'scaled down', since: builtAt } },
 ];
 
-/** A record that comes, changes or goes. */
+/** Generates a record creation, update or deletion. */
 const writes: fc.Arbitrary<readonly [string, RecordValue | undefined]> = fc.oneof(
   {
     weight: 6,
@@ -165,7 +165,7 @@ const orders: readonly (readonly [ViewKind, Scope, Parameters<typeof specOf>[1]]
   ['cells', { cell: 'cell-1' }, {}],
 ];
 
-test('whatever is touched, an order that was kept current equals one that is made anew', () => {
+test('an incrementally updated list matches a rebuilt one after any changes', () => {
   fc.assert(
     fc.property(fc.constantFrom(...orders), batches, ([kind, scope, change], steps) => {
       const replica = stateReplica();
@@ -210,14 +210,14 @@ describe('orders', () => {
     return column;
   };
 
-  test('by number, either way, equals by name', () => {
+  test('sorts numbers in both directions, breaking ties by name', () => {
     const replica = stateReplica({ desired: [...lrps, buildDesired({ guid: 'c', memoryMb: 5 })] });
     const column = columnOf('lrps', 'memoryMb');
     expect(shown('lrps', replica, { column })).toEqual(['a', 'c', 'b']);
     expect(shown('lrps', replica, { column, descending: true })).toEqual(['b', 'a', 'c']);
   });
 
-  test('what has no value is last, either way', () => {
+  test('sorts missing values last in both directions', () => {
     const actual = [
       buildActual({ index: 0 }),
       buildActual({ index: 1, state: 'CLAIMED', cellId: 'cell-2' }),
@@ -229,7 +229,7 @@ describe('orders', () => {
     expect(shown('instances', replica, { column, descending: true })).toEqual(['web/2', 'web/1', 'web/0']);
   });
 
-  test('the youngest first by age', () => {
+  test('sorts by age with the youngest first', () => {
     const actual = [1, 3, 2].map((age, index) => buildActual({ index, since: builtAt - age }));
     const column = columnOf('instances', 'since');
     expect(shown('instances', stateReplica({ actual }), { column })).toEqual(['web/0', 'web/2', 'web/1']);
@@ -248,7 +248,7 @@ describe('orders', () => {
   });
 });
 
-test('the progress of an order that is made', () => {
+test('reports progress while a list is being built', () => {
   const replica = stateReplica({ desired: guids.map((guid) => buildDesired({ guid })) });
   const population = fresh(replica, 'lrps');
   const order = population.addOrder(specOf('lrps'));
@@ -261,7 +261,7 @@ test('the progress of an order that is made', () => {
   expect(population.progress(second)).toEqual({ done: 0, of: 4 });
   finish(population);
   expect(second.keys(0, 9)).toEqual(['db-2', 'db-10']);
-  // What is looked at again because time goes by stays there meanwhile.
+  // The list stays available during a time-based refill.
   population.refill(second);
   expect(population.progress(second)).toBeUndefined();
   expect(second.size).toBe(2);

@@ -14,7 +14,7 @@ import type { Scope, ViewSource } from './source.ts';
 interface Filling {
   readonly refs: Iterator<Ref>;
   done: number;
-  /** The list was complete. It is only filtered and sorted again. */
+  /** True if the list is complete and only being refiltered and re-sorted. */
   readonly isAgain: boolean;
 }
 
@@ -59,7 +59,7 @@ export class Population {
     );
   }
 
-  /** Whether there is more to do than to sort a complete list again. */
+  /** Whether there is pending work other than re-sorting a complete list. */
   get hasNews(): boolean {
     if (this.#scan !== undefined || this.#dirty.size > 0) return true;
     for (const { isAgain } of this.#fillings.values()) if (!isAgain) return true;
@@ -112,7 +112,7 @@ export class Population {
     return order;
   }
 
-  /** The position of a row in a list. -1: it is not there. */
+  /** Returns a row's position in a list, or -1 if it is absent. */
   placeOf(order: Order, key: string): number {
     return order.placeOf(this.#refs.get(key));
   }
@@ -131,7 +131,7 @@ export class Population {
     this.#fillings.set(order, { refs: this.#refs.values(), done: 0, isAgain });
   }
 
-  /** How far a new list is. Undefined: it is complete. */
+  /** Returns a new list's build progress, or undefined once it is complete. */
   progress(order: Order): { readonly done: number; readonly of: number } | undefined {
     if (this.#scan !== undefined) {
       return { done: this.#scanned, of: Math.max(this.#scanned, this.#expected) };

@@ -54,7 +54,7 @@ function split(key: string): { readonly guid: string; readonly place: number } {
   return { guid: key.slice(0, at), place: Number(key.slice(at + 1)) };
 }
 
-/** A record never changes, so its routes are read once. */
+/** Records are immutable, so their parsed routes can be cached. */
 const looked = new WeakMap<DesiredLrp, readonly Route[]>();
 
 /** Empty when there is no such LRP, or it was removed. */

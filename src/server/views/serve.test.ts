@@ -21,10 +21,10 @@ let served: Promise<void>;
 let figures: LiveMetrics;
 /** What the cell was asked to measure more often. */
 let orders: MeasureOrder[];
-/** What has arrived at the client, when it reads. */
+/** Messages that the client has read. */
 let arrived: ViewMessage[];
 
-/** @param maxQueued messages that the wire holds before the server has to wait */
+/** @param maxQueued how many messages the socket buffers before the server must wait */
 function connect(maxQueued = 64): void {
   const { left, right } = socketPair({ maxQueued });
   client = left;
@@ -55,7 +55,7 @@ afterEach(async () => {
   expect(clock.pendingTimers).toBe(0);
 });
 
-test('the first answer comes at once, changes at most ten times a second, and nothing when nothing changes', async () => {
+test('responds immediately, sends at most ten updates a second and sends nothing when idle', async () => {
   connect();
   void readAll();
   await ask(1);
@@ -73,7 +73,7 @@ test('the first answer comes at once, changes at most ten times a second, and no
   expect(arrived).toHaveLength(after);
 });
 
-test('a row that has not changed comes as its key, under the same seq only', async () => {
+test('sends an unchanged row as just its key, but only for the same seq', async () => {
   put(0, 1);
   connect();
   void readAll();
@@ -85,7 +85,7 @@ test('a row that has not changed comes as its key, under the same seq only', asy
   expect(arrived.at(-1)).toMatchObject({ seq: 2, rows: [{ key: 'web/0' }, { key: 'web/1' }] });
 });
 
-test('a change outside of the window is told for the totals, with keys alone', async () => {
+test('sends new totals with only row keys for a change outside the window', async () => {
   put(0, 1, 2);
   connect();
   void readAll();
@@ -95,7 +95,7 @@ test('a change outside of the window is told for the totals, with keys alone', a
   expect(arrived.at(-1)).toMatchObject({ total: 4, rows: ['web/0'] });
 });
 
-test('a change of the same totals outside of the window is not told', async () => {
+test('sends nothing for a change outside the window that leaves the totals the same', async () => {
   put(0, 1, 2);
   connect();
   void readAll();
@@ -105,7 +105,7 @@ test('a change of the same totals outside of the window is not told', async () =
   expect(arrived).toHaveLength(1);
 });
 
-test('for a client that does not read nothing queues up: it gets the newest when it does', async () => {
+test('queues nothing for a stalled client, and sends the latest state when it resumes', async () => {
   connect(1);
   await ask(1);
   for (let index = 0; index < 50; index++) {
@@ -114,12 +114,12 @@ test('for a client that does not read nothing queues up: it gets the newest when
   }
   void readAll();
   await clock.advance(500);
-  // One was on the wire, one waited for it, one is the newest.
+  // One buffered message, one blocked send and the latest state.
   expect(arrived.length).toBeLessThanOrEqual(3);
   expect(arrived.at(-1)).toMatchObject({ total: 50 });
 });
 
-test('of many queries in one moment the newest is answered', async () => {
+test('responds to the latest query in a burst', async () => {
   connect();
   void readAll();
   for (let seq = 1; seq <= 50; seq++) {
@@ -132,7 +132,7 @@ test('of many queries in one moment the newest is answered', async () => {
   expect(hub.openOrders).toBeLessThanOrEqual(2);
 });
 
-test('a copy that goes stale is told within a second or so, and so is its return', async () => {
+test('reports within about a second that the replica is stale or has recovered', async () => {
   connect();
   void readAll();
   await ask(1);
@@ -145,7 +145,7 @@ test('a copy that goes stale is told within a second or so, and so is its return
   expect(arrived).toHaveLength(3);
 });
 
-test('its order is released when the client goes', async () => {
+test('releases the list when the client disconnects', async () => {
   connect();
   await ask(1);
   expect(hub.openOrders).toBe(1);
@@ -155,7 +155,7 @@ test('its order is released when the client goes', async () => {
   expect(hub.openOrders).toBe(0);
 });
 
-/** The cell reports so much CPU of each container, in tenths. */
+/** Reports each container's CPU usage, in tenths of a percent. */
 function report(cpu: Readonly<Record<string, number>>): void {
   const unknown = Object.keys(cpu).map(() => -1);
   const lists = { of: Object.keys(cpu), cpu: Object.values(cpu), memoryMb: unknown, memoryPercent: unknown };
@@ -169,7 +169,7 @@ const run = (...indexes: number[]) =>
     ),
   });
 
-test('figures are told every 2 s at most, and only when a rounded value changes', async () => {
+test('sends metrics at most every 2 s, and only when a rounded value changes', async () => {
   run(0, 1);
   connect();
   void readAll();
@@ -209,7 +209,7 @@ test('a list that is sorted by CPU is sorted again within seconds', async () => 
   expect(order()).toEqual(['web/0', 'web/2', 'web/1']);
 });
 
-test('a filter by CPU follows it', async () => {
+test('a CPU filter updates as usage changes', async () => {
   run(0, 1);
   report({ i0: 10, i1: 990 });
   connect();
@@ -221,7 +221,7 @@ test('a filter by CPU follows it', async () => {
   expect(arrived.at(-1)).toMatchObject({ matched: 2 });
 });
 
-test('the cell measures more often what is in sight, for as long as it is', async () => {
+test('requests faster sampling for rows only while they are visible', async () => {
   run(0, 1, 2);
   report({ i0: 10, i1: 20, i2: 30 });
   connect();

@@ -1,6 +1,6 @@
 /**
- * The server's end of one view. Only the newest query of the client counts. The server sends the rows at once, and
- * again when they change, at most ten times a second. A slow client gets fewer messages; nothing queues up for it.
+ * The server side of a view. Handles only the client's latest query, sending rows immediately and then on change, at
+ * most ten times a second. A slow client gets fewer messages instead of a backlog.
  */
 
 import { validate } from '../../api/validation.ts';
@@ -17,9 +17,9 @@ const tellGapMs = 100;
 /** Time between two queries, so that a client cannot flood the server. */
 const queryGapMs = 15;
 const staleCheckMs = 250;
-/** How often the cells are asked to measure what the client sees more often. */
+/** How often to renew faster sampling for the visible rows. */
 const lookCloserMs = 5_000;
-/** After a query they are asked sooner, but not for each of many queries. */
+/** Shorter delay after a query, which still avoids one request per query. */
 const lookAfterQueryMs = 500;
 /** A normal query has a few hundred characters. */
 const requestMaxChars = 16_384;
@@ -104,7 +104,7 @@ class ServedView {
     this.#current = undefined;
   }
 
-  /** The next message. Undefined: there is nothing to say. */
+  /** Returns the next message, or undefined if there is nothing to send. */
   #next(now: number): string | undefined {
     if (this.#request !== undefined && now >= this.#queriedAt + queryGapMs) {
       const request = this.#request;
@@ -123,7 +123,7 @@ class ServedView {
     return this.#isDirty ? this.#toldAt + tellGapMs - now : staleCheckMs;
   }
 
-  /** Uses a new query, or returns the reason why it cannot. */
+  /** Applies a new query, or returns a `refused` message. */
   #take(text: string): ViewMessage | undefined {
     let seq = this.#current?.seq ?? 0;
     try {
@@ -136,7 +136,7 @@ class ServedView {
       });
       this.#current?.lease.release();
       this.#current = { seq, query, lease };
-      // Other rows may be in sight now.
+      // Different rows may be visible now.
       this.#lookedAt = Math.min(this.#lookedAt, this.#queriedAt + lookAfterQueryMs - lookCloserMs);
       return undefined;
     } catch (error) {
@@ -146,7 +146,7 @@ class ServedView {
     }
   }
 
-  /** The rows, or how far the sorting is. Undefined: the client has everything. */
+  /** Returns the rows or the build progress, or undefined if the client is up to date. */
   #tell(now: number): string | undefined {
     this.#isDirty = false;
     if (this.#current === undefined) return undefined;
@@ -161,7 +161,7 @@ class ServedView {
 
   #rows(message: RowsMessage): string | undefined {
     const { rows, ...rest } = message;
-    // A new revision alone is no reason for a message.
+    // Ignore the revision, which alone does not justify a message.
     const head = JSON.stringify({ ...rest, revision: 0 });
     const known = this.#told?.seq === message.seq ? this.#told : undefined;
     const made = new Map(rows.map((row) => [row.key, JSON.stringify(row.values)]));
@@ -192,7 +192,7 @@ class ServedView {
     this.#hub.lookCloser(this.#current.lease, this.#told.rows.keys());
   }
 
-  /** Nobody reports when this server's copy becomes old or current again, so it has to look. */
+  /** Polls for staleness, because the replica has no notification for it. */
   #noteStale(): void {
     if (this.#told !== undefined && this.#told.stale !== staleOf(this.#context.replica)) this.#isDirty = true;
   }

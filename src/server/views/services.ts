@@ -1,4 +1,4 @@
-/** The list of services: LRPs with an address. Each is as well as its LRP. */
+/** The service list: LRPs that have an address. Each has the same health as its LRP. */
 
 import type { ListedService } from '../../api/networking/service-list.ts';
 import { portsText } from '../../api/networking/service-text.ts';
@@ -46,10 +46,10 @@ export function servicesSource(context: SourceContext): ViewSource {
   };
 }
 
-/** There is no room for who may connect. */
+/** Omits `allowFrom`, which does not fit in the column. */
 const withoutRanges = ({ allowFrom: _, ...port }: PublishedPort): PublishedPort => port;
 
-/** With one instance that runs, because all have the same ports. */
+/** Includes just one running instance, since all have the same ports. */
 function serviceOf(state: ClusterState, lrp: DesiredLrp): ListedService | undefined {
   const service = state.services.get(lrp.guid)?.value;
   if (service === undefined) return undefined;
@@ -63,7 +63,7 @@ function serviceOf(state: ClusterState, lrp: DesiredLrp): ListedService | undefi
   return { ...head, instances: [] };
 }
 
-/** What programs of its application connect to, with the first port. '' while no port is known. */
+/** The name and first port that clients in the same application use, or '' if no port is known. */
 function connectText(
   { names, address, publish = [], instances }: ListedService,
   { ports, fixedPorts, expose = [] }: DesiredLrp,

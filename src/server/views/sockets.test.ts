@@ -80,14 +80,14 @@ describe('a view', () => {
     const second = await reader.rows();
     expect(second.counts).toEqual({ RUNNING: 3 });
     expect(second.rows[0]?.values).toMatchObject({ state: 'RUNNING' });
-    // What has not changed is the object that it was.
+    // Unchanged rows keep their object identity.
     expect(second.rows[2]).toBe(first.rows[2]);
     await server.seed({ deletes: [actualKey(running(2).guid, 2)] });
     expect(keys(await reader.rows(({ total }) => total === 2))).toEqual(['web/1', 'web/10']);
     feed.close();
   });
 
-  test('a query that makes no sense is refused with a reason, and what was shown goes on', async () => {
+  test('rejects an invalid query with a reason and keeps serving the previous one', async () => {
     await seed(running(0));
     const { reader, feed } = await open(query('instances'));
     await reader.rows();
@@ -126,7 +126,7 @@ describe('a view', () => {
     feed.close();
   });
 
-  test('events have no faults', async () => {
+  test('rejects the faults filter for events', async () => {
     const { reader, feed } = await open(query('events', { faults: true }));
     expect(await reader.next()).toMatchObject({ type: 'refused' });
     feed.close();
@@ -135,7 +135,7 @@ describe('a view', () => {
   test('moves its window, centres it on a row, and follows that row', async () => {
     await seed(...Array.from({ length: 50 }, (_, index) => running(index)));
     const { reader, feed } = await open(query('instances', { window: { start: 45, count: 10 } }));
-    // Past the end there is nothing to see: the last window is shown.
+    // A window past the end is clamped to the last page.
     expect(await reader.rows()).toMatchObject({ start: 40, matched: 50 });
     feed.change(query('instances', { anchor: { key: 'web/20', centre: true } }));
     const centred = await reader.rows();
@@ -148,7 +148,7 @@ describe('a view', () => {
     feed.close();
   });
 
-  test('shows cells that are there, and those that are away and still hold something', async () => {
+  test('shows present cells, and offline cells that still have workloads', async () => {
     await server.seed({
       puts: ['cell-2', 'cell-10'].map((id) => ({
         key: presenceKey(buildCell(id).cellId),
@@ -184,7 +184,7 @@ describe('a view', () => {
     feed.close();
   });
 
-  test('shows routes by the names in them, and by the key of their router where there are none', async () => {
+  test("shows routes by hostname, falling back to the router's key", async () => {
     const routes = {
       'http-router': [{ hostnames: ['a.example', 'b.example'], port: 8080 }],
       'tcp-router': [{ external_port: 60_000, port: 5432 }],
@@ -206,7 +206,7 @@ describe('a view', () => {
     feed.close();
   });
 
-  test('shows LRPs with an address as services: what they are called, and what to connect to', async () => {
+  test('shows LRPs with an address as services, with their names and endpoints', async () => {
     const publish = [
       { hostPort: 8080, containerPort: 80, protocol: 'tcp' as const, allowFrom: ['10.0.0.0/8'] },
     ];
@@ -236,7 +236,7 @@ describe('a view', () => {
     feed.close();
   });
 
-  test('shows tasks, and the journal with the newest first', async () => {
+  test('shows tasks, and events newest first', async () => {
     const task = buildTask({ state: 'COMPLETED', failed: true, failureReason: 'exited with status 1' });
     const event = (at: number, subject: string) => ({
       key: eventKey(at, 'x'),
@@ -263,7 +263,7 @@ describe('a view', () => {
     feed.close();
   });
 
-  test('says when its copy is old, and when it is current again', async () => {
+  test('reports when the replica is stale and when it recovers', async () => {
     const { reader, feed } = await open(query('tasks'));
     await reader.rows();
     server.bbs.setAvailable(false);
@@ -273,7 +273,7 @@ describe('a view', () => {
     feed.close();
   });
 
-  test('begins anew when the copy is replaced by a snapshot', async () => {
+  test('rebuilds when the replica is replaced by a snapshot', async () => {
     await seed(running(0), running(1));
     const { reader, feed } = await open(query('instances'));
     await reader.rows();
@@ -285,7 +285,7 @@ describe('a view', () => {
     feed.close();
   });
 
-  test('ends when the client closes it, and throws when the server goes', async () => {
+  test('ends when the client closes it, and throws when the server shuts down', async () => {
     const first = await open(query('cells'));
     await first.reader.rows();
     first.feed.close();
@@ -328,7 +328,7 @@ describe('hostile clients', () => {
     socket.close();
   });
 
-  test('of 10,000 queries at once few are looked at, and the newest is answered', async () => {
+  test('skips most of a burst of 10,000 queries and responds to the latest', async () => {
     await seed(running(0));
     const socket = await dial();
     const next = read(socket);
@@ -343,7 +343,7 @@ describe('hostile clients', () => {
     socket.close();
   });
 
-  test('a regular expression that would take a backtracker for ever is answered', async () => {
+  test('handles a regular expression that would cause catastrophic backtracking', async () => {
     await server.seed({
       puts: [
         {
@@ -357,7 +357,7 @@ describe('hostile clients', () => {
     feed.close();
   });
 
-  test('one view too many is refused before it is opened, and there is room when one closes', async () => {
+  test('rejects a view over the limit before opening it, and accepts one after others close', async () => {
     const feeds: ViewFeed[] = [];
     const refused = async (): Promise<SkepError> => {
       for (;;) {

@@ -14,11 +14,11 @@ export type Scope = NonNullable<ViewQuery['scope']>;
 export type Values = Readonly<Record<string, Scalar>>;
 export type Labels = Readonly<Record<string, string>>;
 
-/** It keeps no rows, but makes each row from the state. That costs the same in a small and a large cluster. */
+/** Builds each row from the state on demand, at a cost independent of cluster size. */
 export interface ViewSource {
-  /** The column that shows the key itself, if there is one. To sort by it needs no rows. */
+  /** The column that shows the row key, if any. Sorting by it does not require building rows. */
   readonly keyColumn: string | undefined;
-  /** The limits that this list supports. */
+  /** The scope filters that this list supports. */
   readonly scopes: readonly (keyof Scope)[];
   /** The keys of all rows, and perhaps some more; `stateOf` decides. The state may change while they are read. */
   keys(state: ClusterState, scope: Scope): Iterable<string>;
@@ -26,27 +26,27 @@ export interface ViewSource {
   touched(touched: Touched, state: ClusterState, scope: Scope): Iterable<string>;
   /** About how many keys there are, to show the progress. */
   estimate(state: ClusterState, scope: Scope): number;
-  /** The state of a row. '': this list has no states. Undefined: there is no such row. */
+  /** Returns the row's state, '' if this list has no states, or undefined if the row does not exist. */
   stateOf(state: ClusterState, key: string, scope: Scope): string | undefined;
-  /** The value of column `health`, without the others. Absent: the list has no such column. */
+  /** Computes only the `health` column. Omitted for lists without one. */
   healthOf?(state: ClusterState, key: string): Severity | undefined;
-  /** The values by column id. Undefined: there is no such row. */
+  /** Returns the values by column ID, or undefined if the row does not exist. */
   values(state: ClusterState, key: string): Values | undefined;
   labels(state: ClusterState, key: string): Labels;
   /** Only the columns of `usedValues`. This is much cheaper than the whole row. */
   used?(state: ClusterState, key: string): Values;
-  /** The containers or the host whose metrics a row shows. Absent: this list has no metrics. */
+  /** The containers or host whose metrics a row shows. Omitted for lists without metrics. */
   measured?(state: ClusterState, key: string): Iterable<Measurable>;
   /** The keys of the rows that show these containers of a cell, or its host. Present if `measured` is. */
   showing?(state: ClusterState, cellId: CellId, containers: readonly string[]): Iterable<string>;
 }
 
-/** The columns about what containers use now. */
+/** The columns for current resource usage. */
 export function usedValues(metrics: ContainerMetrics | undefined): Values {
   const { cpuPercent = null, memoryMb = null, memoryLimitPercent = null } = metrics ?? {};
   return {
     cpu: rounded(cpuPercent),
-    // A small container needs some memory, too.
+    // Never round a small container's memory down to 0.
     memoryUsedMb: memoryMb === null ? null : Math.max(1, Math.round(memoryMb)),
     memoryLimitPercent: rounded(memoryLimitPercent),
   };
@@ -61,7 +61,7 @@ export const valuesOf = (slots: ActualSlots | undefined): IndexRecords => ({
   evacuating: slots?.evacuating?.value,
 });
 
-/** Texts of workloads can have 50 kB. A row contains only the beginning. */
+/** Workload text can be 50 kB long, so rows truncate it. */
 const textMaxChars = 400;
 
 export function clipText(text: string): string {
@@ -76,8 +76,7 @@ export function labelText(labels: Labels): string {
 
 export const noLabels: Labels = {};
 
-// The roster is one record for all cells. So whoever shows parts of it must compare the old and the new one. While it
-// does not change, this costs nothing.
+// Finds changed cells by diffing the roster, which is a single record. Costs nothing while it is unchanged.
 
 export class RosterChanges {
   #known: Roster | undefined;

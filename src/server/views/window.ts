@@ -1,4 +1,4 @@
-/** Makes the answer to a view: the rows of the window, the totals, and the position of the followed row. */
+/** Builds a view's response: the rows in the window, the totals and the anchor row's position. */
 
 import type { z } from 'zod';
 import { stateSeverity, type ViewColumn, viewColumns } from '../../api/views/view-columns.ts';
@@ -16,11 +16,11 @@ import type { Scope, ViewSource } from './source.ts';
 export interface Lease {
   readonly population: Population;
   readonly order: Order;
-  /** May be called again. */
+  /** Idempotent. */
   release(): void;
 }
 
-/** A query with all defaults. */
+/** A query with its defaults applied. */
 export type CheckedQuery = z.output<typeof viewQuerySchema>;
 
 /** Checks the parts of a query that depend on the kind of list. Throws `InvalidRequest`. */
@@ -72,7 +72,7 @@ export function windowOf(lease: Lease, query: CheckedQuery, seq: number, replica
   const start = Math.max(0, Math.min(wanted, order.size - window.count));
   const rows = order.keys(start, window.count).flatMap((key): ViewRow[] => {
     const values = population.source.values(replica.state, key);
-    // The row has just disappeared. The list will follow.
+    // The row was just deleted, and the list has not caught up yet.
     return values === undefined ? [] : [{ key, values }];
   });
   return {
@@ -92,7 +92,7 @@ export function windowOf(lease: Lease, query: CheckedQuery, seq: number, replica
 export const staleOf = (replica: Replica): string =>
   replica.staleReason ?? 'this server has not loaded the cluster state yet';
 
-// Lets one loop wait for a signal. A signal that comes before the wait counts too.
+// Lets one loop wait for a signal. A signal sent before the wait is not lost.
 
 export class Bell {
   #hasRung = false;

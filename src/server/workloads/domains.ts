@@ -1,4 +1,4 @@
-/** Lists domains and says that they are up to date. Lists the event log. */
+/** Lists domains, marks them as fresh and lists events. */
 import type { Domain } from '../../model/cell.ts';
 import { type ClusterEvent, isAbout } from '../../model/event.ts';
 import { domainKey } from '../../store/core/keys.ts';
@@ -16,7 +16,7 @@ const listEvents: Handler<'listEvents'> = async (context, { query }, call) => {
   return { rows: rows.slice(-query.limit), oldestAt: oldest?.at, revision: state.revision };
 };
 
-/** Only domains that are up to date exist. The others ended with their leases. */
+/** Only fresh domains exist. The others expired with their leases. */
 const listDomains: Handler<'listDomains'> = async (context, _input, call) => {
   const state = await currentState(context, call.signal);
   return {
@@ -25,7 +25,7 @@ const listDomains: Handler<'listDomains'> = async (context, _input, call) => {
   };
 };
 
-/** The domain is up to date for `ttlSeconds` from now, or for ever with 0. Each call starts the time again. */
+/** Marks the domain as fresh for `ttlSeconds`, or forever if 0. Each call resets the TTL. */
 const upsertDomain: Handler<'upsertDomain'> = async (context, { params, body }, call) => {
   const { name } = params;
   const { ttlSeconds } = body;
@@ -46,7 +46,7 @@ const upsertDomain: Handler<'upsertDomain'> = async (context, { params, body }, 
 };
 
 async function lease(context: ApiContext, name: string, ttlMs: number, signal: AbortSignal): Promise<string> {
-  // Without a majority this fails as soon as the write would.
+  // Without quorum, this fails as fast as the write would.
   await readBeforeWrite(context, domainKey(name), signal);
   return context.bbs.grantLease(ttlMs, { signal });
 }

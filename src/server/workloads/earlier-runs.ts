@@ -1,6 +1,6 @@
 /**
- * Decides whether a one-shot instance starts after a restore of the store. Every start passes here, on its way to the
- * cell. The notes of the cells say what has run since the backup.
+ * Decides whether a one-shot instance runs again after a cluster restore. Every start is checked here before it is sent
+ * to the cell. Cells keep their own history of what has run since the backup.
  */
 import { createHash } from 'node:crypto';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -23,7 +23,7 @@ function hashOf(lrp: DesiredLrp): string {
   return hash;
 }
 
-/** What the cells that are present have noted, the newest first. */
+/** Returns the runs recorded by present cells, newest first. */
 export const runsOf = ({ cells }: ClusterState, guid: string): Run[] =>
   [...cells.values()]
     .flatMap(({ value }) => value.runs?.filter((run) => run.guid === guid) ?? [])
@@ -39,8 +39,8 @@ export const isForgotten = (
   mayBeForgotten(restored.value, run.at, now);
 
 /**
- * The advice after a restore may take an application down, and the store then forgets its runs once more. So for a day,
- * the notes of the cells also count for runs that the store has known.
+ * The advice after a restore may be to take an application down, which erases its runs from the store again. So for one
+ * day, the cells' history also applies to runs that the store knew about.
  */
 export const isDayOfRestore = ({ restored }: ClusterState, lrp: DesiredLrp, now: Millis): boolean =>
   lrp.completes === 'must' && now < (restored?.value.keepUntil ?? 0);
@@ -48,18 +48,18 @@ export const isDayOfRestore = ({ restored }: ClusterState, lrp: DesiredLrp, now:
 export const volumesOfApplication = ({ volumes }: ClusterState, domain: string): Volume[] =>
   [...volumes.all.values()].flatMap(({ value }) => (value.domain === domain ? value : []));
 
-/** Whether the data went back to a state before this time. */
+/** Whether the volume was rolled back to before this time. */
 export const wentBackBefore = ({ gaps = [] }: Volume, at: Millis): boolean =>
   gaps.some(({ from, until }) => from < at && at <= until);
 
-/** A version that is newer than the restore may have the number of a forgotten one, and another value. */
+/** A secret version created after the restore may reuse a lost version's number with a different value. */
 const hasNewValues = (state: ClusterState, lrp: DesiredLrp): boolean =>
   usesOf(lrp).some((use) => {
     const version = secretOf(state, use)?.versions.find(({ number }) => number === (use.version ?? number));
     return (version?.at ?? Infinity) > (state.restored?.value.at ?? 0);
   });
 
-/** The run from before the restore that has done exactly this work, on the data that the application still has. */
+/** Finds a pre-restore run that completed the same work on data the application still has. */
 export function completedRun(
   state: ClusterState,
   lrp: DesiredLrp,
@@ -76,7 +76,7 @@ export function completedRun(
   return volumesOfApplication(state, lrp.domain).some(lacksIt) ? undefined : run;
 }
 
-/** Whether a command has touched the LRP since the restore. That has paused all updates and ended all applies. */
+/** Whether a command has changed the LRP since the restore, which paused all updates and ended all deployments. */
 function isAskedFor(state: ClusterState, { guid, domain }: DesiredLrp, restoredRevision: number): boolean {
   const change = activeRollout(state, guid)?.change;
   if (change !== undefined) return change.pause === undefined;
@@ -84,7 +84,7 @@ function isAskedFor(state: ClusterState, { guid, domain }: DesiredLrp, restoredR
   return records.some((record) => (record?.revision ?? 0) > restoredRevision);
 }
 
-/** Undefined: the instance cannot complete, or belongs to a rehearsal. */
+/** Returns undefined if the instance is not one-shot or belongs to a rehearsal. */
 export function runOrderFor(state: ClusterState, lrp: DesiredLrp, actual: ActualLrp): RunOrder | undefined {
   if (lrp.completes === undefined || lrp.rehearsal !== undefined) return undefined;
   const hash = hashOf(lrp);

@@ -1,4 +1,4 @@
-/** LRPs with one instance on every cell, over HTTP: what may be asked of them, and what is said of a cell that is away. */
+/** Tests per-host LRPs over HTTP: the allowed operations, and how an offline cell is reported. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import {
@@ -29,7 +29,7 @@ afterEach(() => server.close());
 const seed = (records: ClusterRecords) =>
   server.seed({ puts: clusterRecords(records).map(([key, value]) => ({ key, value })) });
 
-test('is stored so that older releases leave it alone', async () => {
+test('stores a per-host LRP with a version that older releases leave alone', async () => {
   await seed({ cells: [buildCell('a', { knows: [newFields] })] });
   const { desired } = await server.client.call('desireLrp', { body: spec }, limits);
   expect(desired).toMatchObject({ everyCell: true, instances: 0, v: 1 });
@@ -37,7 +37,7 @@ test('is stored so that older releases leave it alone', async () => {
   expect(JSON.parse(records[0]?.value ?? '')).toMatchObject({ everyCell: true, v: 2 });
 });
 
-test('is refused while an older cell is there, and with a number of instances', async () => {
+test('rejects a per-host LRP with an older cell present or with an instance count', async () => {
   await seed({ cells: ['a'] });
   expect(await refusal(server.client.call('desireLrp', { body: spec }, limits))).toMatchObject({
     code: 'InvalidStateTransition',
@@ -65,7 +65,7 @@ test('cannot be scaled, but its routes can change', async () => {
   });
 });
 
-test('an update switches between a number and every cell, and restarts nothing', async () => {
+test('an update switches between a fixed count and per-host mode without restarts', async () => {
   const cells = [a, b].map((id) => buildCell(id, { knows: [newFields] }));
   const runs = (index: number) => buildActual({ index, cellId: 'a', state: 'RUNNING', routable: true });
   await seed({ desired: [buildDesired({ instances: 2 })], actual: [runs(0), runs(1)], cells });
@@ -90,7 +90,7 @@ test('an update switches between a number and every cell, and restarts nothing',
   expect(server.replica.state.rollouts.size).toBe(0);
 });
 
-test('an instance of a lost cell is said to wait, and keeps nobody from forgetting the cell', async () => {
+test('an instance on a lost cell is shown as waiting and does not block forgetting the cell', async () => {
   const on = (index: number, cellId: string, more = {}) =>
     buildActual({
       guid: shipper,
@@ -123,7 +123,7 @@ test('an instance of a lost cell is said to wait, and keeps nobody from forgetti
   expect(server.replica.state.roster?.value.cells).toEqual({ a: { zone: 'z' } });
 });
 
-test('a drain of its only cell is not refused, because nothing has to find another place', async () => {
+test('allows draining the only cell, since per-host instances need not move', async () => {
   const actual = [buildActual({ guid: shipper, cellId: 'a', home: a, state: 'RUNNING', routable: true })];
   await seed({ desired: [everywhere], cells: ['a'], actual });
   await server.client.call('drainCell', { params: { id: a }, body: {} }, limits);

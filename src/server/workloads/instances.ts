@@ -44,12 +44,12 @@ function matches(lrp: ActualLrp, query: Query): boolean {
 /** The order of several records with the same index. */
 const presenceOrder: readonly Presence[] = ['ORDINARY', 'SUSPECT', 'EVACUATING'];
 
-/** Names one row: `web/2`, `web/2/suspect`. The next page begins after it. */
+/** The pagination cursor for a row, such as `web/2` or `web/2/suspect`. */
 function cursorOf(lrp: ActualLrp): string {
   return `${lrp.guid}/${lrp.index}${lrp.presence === 'ORDINARY' ? '' : `/${lrp.presence.toLowerCase()}`}`;
 }
 
-/** Sorted by LRP, then by index. The record that counts comes first. */
+/** Sorted by LRP, then by index, with the ordinary record first. */
 function* instancesInOrder(state: ClusterState, query: Query): Generator<readonly [string, ActualLrp]> {
   const [afterGuid = '', afterIndex = '-1', afterSlot = 'ordinary'] = query.after?.split('/') ?? [];
   const seenSlots = presenceOrder.indexOf(afterSlot.toUpperCase() as Presence);
@@ -68,7 +68,7 @@ function* instancesInOrder(state: ClusterState, query: Query): Generator<readonl
   }
 }
 
-/** For one cell, only LRPs with a claim there. No other record names a cell. */
+/** With a cell filter, returns only LRPs claimed there, since only claims have a cell. */
 function guidsFrom(state: ClusterState, from: string, cell: string | undefined): Iterable<ProcessGuid> {
   if (cell === undefined) return state.order.actual.from(from, true);
   const claims = [...(state.claimsByCell.get(cell as CellId)?.values() ?? [])];
@@ -76,8 +76,8 @@ function guidsFrom(state: ClusterState, from: string, cell: string | undefined):
 }
 
 /**
- * Stops one instance. The brain creates a new one. If nothing runs for the record, or its cell is away, the record is
- * deleted at once. Otherwise the cell is told to stop the container.
+ * Stops one instance, which the brain then replaces. If nothing is running or the cell is offline, deletes the record
+ * immediately. Otherwise tells the cell to stop the container.
  */
 export const retireInstance: Handler<'retireInstance'> = async (context, { params }, call) => {
   const { guid, index } = params;
@@ -92,7 +92,7 @@ export const retireInstance: Handler<'retireInstance'> = async (context, { param
   const { revision } = await write(context, call, keys, ([record, suspectRecord, presence]) => {
     const lrp = decodeRecord('actual', record);
     const suspect = lrp === undefined ? decodeRecord('actual', suspectRecord) : undefined;
-    // Only this lets a one-shot instance of a lost cell run again.
+    // This is the only way to rerun a one-shot instance from a lost cell.
     if (suspect !== undefined && runsOnce(state, suspect)) return decideRetire(context, call, suspect, true);
     if (lrp === undefined) throw noSuchInstance(state, guid, index);
     const cellIsGone = lrp.cellId !== undefined && lrp.cellId === cellId && presence === undefined;
@@ -101,7 +101,7 @@ export const retireInstance: Handler<'retireInstance'> = async (context, { param
   return { revision };
 };
 
-/** The cell of the instance. The write then checks that the cell is still present or still away. */
+/** Returns the instance's cell, so the write can check that its presence is unchanged. */
 async function claimant(context: ApiContext, key: string, call: Call): Promise<CellId | undefined> {
   return decodeRecord('actual', await readBeforeWrite(context, key, call.signal))?.cellId;
 }

@@ -72,7 +72,7 @@ function knownView({ figures }: ApiContext, state: ClusterState, desired: Desire
   return { ...view, ...usageField(figures?.ofLrp(state, desired.guid)) };
 }
 
-/** Throws `ResourceExists` when the name is in use, also while the instances of a removed LRP still stop. */
+/** Throws `ResourceExists` if the name is in use, including by a removed LRP whose instances are still stopping. */
 const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) => {
   await admitNewVolumes(context, body, undefined, call.signal);
   const pin = () => pinImage(context, context.replica.state, undefined, body, call.signal);
@@ -80,7 +80,7 @@ const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) => {
   return await createLrp(context, { ...body, ...sidecars }, pin, call);
 };
 
-/** @param pin finds the exact image */
+/** @param pin resolves the image digest */
 export async function createLrp(
   context: ApiContext,
   body: DesiredLrpSpec,
@@ -189,7 +189,7 @@ export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, 
   return { revision: written.revision, desired: written.result, ...told };
 };
 
-/** Whoever decided saw another number of instances, so they decided about something else. */
+/** Rejects the change if the instance count differs from the one the caller saw. */
 function refuseOther({ guid, instances }: DesiredLrp, shown: number | undefined): void {
   if (shown === undefined || shown === instances) return;
   const message = `${guid} is now scaled to ${instancesOf(instances)}, not ${shown}: nothing was changed`;
@@ -210,8 +210,8 @@ function describeUpdate(before: DesiredLrp, next: DesiredLrp, update: DesiredLrp
 }
 
 /**
- * If the LRP is being removed already, this succeeds and changes nothing. After a restore it also stops unknown
- * containers of the LRP, even when nothing else is left of it.
+ * A no-op if the LRP is already being removed. After a restore, also stops the LRP's unknown containers, even if it has
+ * no record.
  */
 export const removeLrp: Handler<'removeLrp'> = async (context, { params: { guid }, query }, call) => {
   const key = desiredKey(guid);

@@ -1,6 +1,6 @@
 /**
- * After a restore of the store, an LRP may have started since the backup with another mount, or with a later image on a
- * host directory. Its restored definition then waits for a person. volumes/later-writers.ts guards the images on volumes.
+ * Since the backup, an LRP may have run with a different mount, or with a newer image on a bind mount. After a cluster
+ * restore, its old definition then waits for an operator. volumes/later-writers.ts does the image check for volumes.
  */
 
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
@@ -29,17 +29,17 @@ interface MissedStart extends Advice {
   readonly text: string;
 }
 
-/** An LRP that somebody has created since the restore is that person's choice. */
+/** Excludes LRPs created after the restore, which are deliberate. */
 const isRestored = ({ restored }: ClusterState, lrp: DesiredLrp): boolean =>
   restored !== undefined && lrp.createdAt <= restored.value.at && lrp.completes !== 'must';
 
-/** A definition without mounts may have got one since the backup. It asks only for a day, because it rarely has. */
+/** A definition without mounts may have gained one since the backup. That is rare, so it is checked for only a day. */
 export const mustAskFirst = (state: ClusterState, lrp: DesiredLrp, { since }: ActualLrp): boolean =>
   isRestored(state, lrp) &&
   (hasMounts(lrp) || since < (state.restored?.value.keepUntil ?? 0)) &&
   olderServer(state, capabilities.lastStarts) === undefined;
 
-/** What the cells that are present have noted, the newest last. */
+/** Returns the starts recorded by present cells, newest last. */
 const lastStarts = ({ cells }: ClusterState): LastStart[] =>
   [...cells.values()]
     .flatMap(({ value }) => value.lastStarts ?? [])
@@ -48,7 +48,7 @@ const lastStarts = ({ cells }: ClusterState): LastStart[] =>
 const sameMountIn = (state: ClusterState, lrp: DesiredLrp, place: WrittenPlace): WrittenPlace | undefined =>
   writtenPlaces(lrp, (id) => volumeOf(state, id)?.id).find((one) => pathIn(one) === pathIn(place));
 
-/** Why an instance with this definition must not start. Undefined: it may. */
+/** Returns the reason this definition must not start, or undefined if it may. */
 export function missedStart(
   state: ClusterState,
   lrp: DesiredLrp,
@@ -58,7 +58,7 @@ export function missedStart(
   const desired = state.desired.get(lrp.guid)?.value;
   if (!desired || !last || !isRestored(state, lrp) || !isForgotten(state, last, now)) return undefined;
   const history = historyOf(state, desired).filter(({ at }) => at <= (state.restored?.value.at ?? 0));
-  // Somebody has changed the LRP after that start, and the backup has that change.
+  // The LRP was changed after that start, and the backup includes the change.
   if (history.some(({ at }) => at > last.at)) return undefined;
   const restored = history.flatMap(({ number }) => lrpAt(state, desired, number) ?? []);
   for (const used of last.places) {
@@ -76,7 +76,7 @@ export function missedStart(
   return hasNewerData && known.includes(definitionOf(lrp)) ? newerAnonymousVolume(lrp) : undefined;
 }
 
-/** The volume has that data under its restored name, and its own problem says so. */
+/** The volume still has the data under its restored name, which a separate problem reports. */
 const isRenamed = (used: WrittenPlace, wanted: WrittenPlace | undefined): boolean =>
   used.volumeId !== undefined && used.volumeId === wanted?.volumeId && used.volume !== wanted.volume;
 
@@ -114,13 +114,13 @@ function olderImage(lrp: DesiredLrp, used: WrittenPlace): MissedStart {
   };
 }
 
-/** A task that gets the image and the mounts of a definition may start only if an instance of it may. */
+/** A task that uses a definition's image and mounts may start only if an instance could. */
 export function refuseOlderTask(state: ClusterState, lrp: DesiredLrp, now: Millis): void {
   const missed = missedStart(state, lrp, now);
   if (missed !== undefined) throw new SkepError('InvalidStateTransition', missed.text, { hint: missed.hint });
 }
 
-/** The cells that run connect within this time. Their notes may be the newest. */
+/** How long to wait for running cells to connect, since they may have the latest start records. */
 const gatherMs = 15_000;
 
 /** Throws `ResourceConflict` while the instance must wait. */

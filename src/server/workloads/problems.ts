@@ -1,4 +1,7 @@
-/** The problems of LRPs, instances and tasks. They come from counts that follow each write: nothing walks all instances. */
+/**
+ * Problems with LRPs, instances and tasks. They come from counters updated on each write, so nothing scans all
+ * instances.
+ */
 
 import {
   type FoundProblem,
@@ -55,7 +58,7 @@ export function lrpProblems(state: ClusterState, now: Millis): FoundProblem[] {
   ];
 }
 
-/** Adds why the worst instance is unwell. A crash loop began with its first crash. */
+/** Adds the reason the worst instance is unhealthy. A crash loop is dated from its first crash. */
 function explained(
   state: ClusterState,
   found: FoundProblem,
@@ -117,12 +120,12 @@ function shakenProblem(state: ClusterState, guid: ProcessGuid): FoundProblem {
   return problem('lrp.unhealthy', { ...about, short: `${guid} ${ready} ready`, ...sentence });
 }
 
-/** The records of a larger LRP are not read. */
+/** LRPs with more instances than this are not scanned. */
 const readMax = 20;
 
 /**
- * When the last instance was lost with its cell, began to wait for a place, or to fail its check. Each start and crash
- * overwrites the time in a record, so after one of them nobody knows.
+ * When the last instance lost its cell, began waiting for placement or failed its check. Undefined after a start or
+ * crash, which overwrites the record's timestamp.
  */
 function downSince(state: ClusterState, guid: ProcessGuid): Millis | undefined {
   const wanted = wantedOf(state, guid);
@@ -277,7 +280,7 @@ export function callbackProblems({ counts, tasks }: ClusterState, now: Millis): 
 }
 
 function failureWords({ cause, crashCause, failureReason }: Partial<Task> = {}): string {
-  // Skep ended it, so the reason holds no output.
+  // Skep ended the task, so the reason contains no container output.
   if (cause !== undefined && crashCause === undefined) return `: ${failureReason}`;
   return `: ${crashWords({ crashCause, crashReason: failureReason })}`;
 }

@@ -1,4 +1,7 @@
-/** Makes a task from what a service has now. It is pure, and no value of the service passes through a client. */
+/**
+ * Builds a task from a service's current definition. The code is pure, and the service's values never pass through a
+ * client.
+ */
 
 import { validate } from '../../api/validation.ts';
 import { likeSidecar } from '../../api/workloads/sidecar-text.ts';
@@ -27,26 +30,25 @@ export interface Like {
   /** The name of the task. */
   readonly guid: TaskGuid;
   readonly service: ProcessGuid;
-  /** The instance whose definition and volumes count. Absent: the first one that runs. */
+  /** The instance whose definition and volumes are used. Defaults to the first running one. */
   readonly index?: number | undefined;
   readonly change?: LikeChange | undefined;
-  /** The command that `change` names may be the program of the service. */
+  /** Allows the command in `change` to start a second copy of the service's process. */
   readonly allowSecondCopy?: boolean | undefined;
-  /** The task may bypass a sidecar that can route the traffic of the service. */
+  /** Allows the task to bypass a sidecar that may route the service's traffic. */
   readonly allowBypass?: boolean | undefined;
 }
 
 export interface LikeSpec {
-  /** As a client would send it: `pinSecrets` and `admitTaskMounts` must still see it. */
+  /** The spec as a client would send it. It must still go through `pinSecrets` and `admitTaskMounts`. */
   readonly spec: TaskSpec;
-  /** What the service has and the task does not get. */
+  /** Notes on what the task does not inherit from the service. */
   readonly notes: string[];
 }
 
 /**
- * During an update the task gets the definition that the instance runs, because that one fits the data. Throws
- * `ResourceNotFound` for an unknown service, and `ResourceConflict` for a second copy of a program that writes data,
- * or a task that would bypass a VPN.
+ * During an update, uses the running instance's definition, which matches the data. Throws `ResourceNotFound` for an
+ * unknown service, and `ResourceConflict` if the task would start a second writer or bypass a VPN.
  */
 export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec {
   const { guid, service, index: named, change = {} } = like;
@@ -104,8 +106,8 @@ export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec
 }
 
 /**
- * A stopped service has no cell, so the task may get the directory of another host. Throws when the service says that
- * its cell matters. Otherwise the directory may be a share, and the result is a note.
+ * A stopped service has no cell, so the task could mount the directory on the wrong host. Throws if the service is
+ * sticky. Otherwise returns a note, since the directory may be shared storage.
  */
 function checkCellOfData(state: ClusterState, lrp: DesiredLrp, task: UnnamedTask): string[] {
   const isMounted = ({ source }: DataPlace) => localPlaces(state, task).some((one) => one.source === source);

@@ -65,7 +65,7 @@ function refuseInputToSteps({ interactive, main }: TaskSpec): void {
   );
 }
 
-/** Throws what speaks against a task. Returns it with the exact image, if that was pushed. */
+/** Validates a task and returns it with its image pinned, if the image was pushed. */
 export async function admitTask(context: ApiContext, body: TaskSpec, signal: AbortSignal): Promise<TaskSpec> {
   if (body.anonymousVolumes) refuseOlderHosts(context.replica.state, capabilities.anonymousVolumes);
   if ((body.service ?? body.interactive) !== undefined)
@@ -93,8 +93,8 @@ export async function admitTask(context: ApiContext, body: TaskSpec, signal: Abo
 }
 
 /**
- * Throws `ResourceExists` when a task has this name, whatever its domain. One that failed some minutes ago gets another
- * name instead, so that its log stays.
+ * Throws `ResourceExists` if a task in any domain has this name. A task that failed a few minutes ago is renamed
+ * instead, which keeps its log.
  */
 async function createTask(context: ApiContext, body: TaskSpec, call: Call, like?: string) {
   if (body.interactive === true && call.caller !== undefined) authorize(call.caller, 'console');
@@ -141,8 +141,8 @@ const taskExists = (guid: string): SkepError =>
   });
 
 /**
- * Notes that somebody has read the log of a failed task. Then the first line of the terminal UI does not name it any
- * more. If this cannot be written, the task stays news, and that is all.
+ * Records that a failed task's log was read, which removes the task from the terminal UI's status line. Best effort: if
+ * the write fails, the task stays listed.
  */
 export async function noteSeen(context: ApiContext, guid: string, call: Call): Promise<void> {
   const isNew = (task: Task | undefined): task is Task =>

@@ -27,13 +27,13 @@ export interface UnhealthyInstance extends IndexRecords {
   readonly step: string | undefined;
 }
 
-/** Those that do not serve, or are in a crash loop. Loops come first, then other crashes. */
+/** Returns instances that are not serving or are crash-looping. Crash loops sort first, then other crashes. */
 export function unhealthyInstances(state: ClusterState, guid: ProcessGuid, now: Millis): UnhealthyInstance[] {
   const desired = state.desired.get(guid)?.value;
   if (desired === undefined) return [];
   const { troubled, crashedOften } = state.lrpWatch.indexes(guid);
   const indexes = new Set([...firstFew(crashedOften), ...firstFew(troubled)]);
-  // The watch does not list instances that only start or stop.
+  // The watch omits instances that are merely starting or stopping.
   if (state.lrpWatch.missing(guid) > 0)
     for (let index = 0; index < Math.min(desired.instances, listedMax); index++) indexes.add(index);
   const held = state.actual.get(guid);
@@ -51,7 +51,7 @@ export function unhealthyInstances(state: ClusterState, guid: ProcessGuid, now: 
     .sort((a, b) => rank(a) - rank(b) || a.index - b.index);
 }
 
-/** Without the output of the container, which may quote a variable. */
+/** Omits the container's output, which may contain variable values. */
 export function crashWords(record: Parameters<typeof lastCrash>[0]): string {
   const cause = lastCrash(record);
   if (cause === undefined) return 'unknown reason';
@@ -78,7 +78,7 @@ export function reasonOf(guid: ProcessGuid, instance: UnhealthyInstance): string
   return `${name} has not started yet${ordinary?.cellId === undefined ? '' : ` on ${ordinary.cellId}`}`;
 }
 
-/** When each instance crashed, the oldest first, by the event log. */
+/** Each instance's crash times from the event log, oldest first. */
 export function crashTimes({ events }: ClusterState): ReadonlyMap<string, readonly Millis[]> {
   const all = new Map<string, Millis[]>();
   for (const { type, subject, at } of events.values()) {
@@ -90,7 +90,7 @@ export function crashTimes({ events }: ClusterState): ReadonlyMap<string, readon
   return all;
 }
 
-/** The first of the crashes that the record counts. Undefined: neither the record nor the event log has it. */
+/** The time of the first crash in `crashCount`, or undefined if neither the record nor the event log has it. */
 export function firstCrashAt(
   { guid, index, crashCount, crashes = [] }: ActualLrp,
   journal: () => ReturnType<typeof crashTimes>,

@@ -1,11 +1,11 @@
-/** A task has no sidecars. So one that takes after a service must not send past the VPN of that service unnoticed. */
+/** Tasks have no sidecars. These checks stop a task based on a service from silently bypassing that service's VPN. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { Defined } from '../../model/definition.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
 type Work = { readonly sidecars?: Defined['sidecars'] | null };
 
-/** Only with these rights can a sidecar route or filter the traffic of the other containers. */
+/** A sidecar needs these privileges to route or filter the other containers' traffic. */
 const tunnelOf = ({ sidecars }: Work): string | undefined =>
   sidecars?.find(
     ({ privileged, capAdd = [] }) => privileged || capAdd.includes('NET_ADMIN') || capAdd.includes('ALL'),
@@ -33,7 +33,7 @@ export function sidecarsLeftOut(
     : [];
 }
 
-/** For a change that gives a service such a sidecar. */
+/** Warns about schedules that will fail once the service has a VPN-capable sidecar. */
 export function refusedScheduleNotes({ schedules }: ClusterState, guid: string, work: Work): string[] {
   const tunnel = tunnelOf(work);
   if (tunnel === undefined) return [];

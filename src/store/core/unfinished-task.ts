@@ -1,12 +1,12 @@
-/** Finds the command before an update that still runs. */
+/** Finds a pre-update command that is still running. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import type { ClusterState } from './state.ts';
 
 /**
- * The command of the update in progress, if it has not ended. An update that takes over waits for it too, and must not
- * start a second one beside it.
+ * Returns the current update's unfinished pre-update command. A superseding update must wait for it, and may not start
+ * a second one.
  */
 export function unfinishedTask(
   { tasks }: ClusterState,

@@ -42,11 +42,11 @@ test.each([
     stored('a', ['web:latest', `web@${digest('a')}`]),
     undefined,
   ],
-])('an image that Skep pulled: %s', (_, one, image, names) => {
+])('decides whether a pulled image is unused: %s', (_, one, image, names) => {
   expect(unusedImages([one], [image])).toEqual(names === undefined ? [] : [{ ...image, names }]);
 });
 
-test('an image that Skep did not pull never goes', () => {
+test('never removes an image that Skep did not pull', () => {
   expect(unusedImages([], [stored('a', ['web:1']), stored('b', [])])).toEqual([]);
 });
 
@@ -60,7 +60,7 @@ test.each([
   expect(imagesToRemove(three, new Set(needed))).toEqual(ids);
 });
 
-test('the oldest go, and no more than the disk needs', () => {
+test('removes the oldest images first, and only as many as needed', () => {
   const names = ['web:1'];
   const all = [3, 1, 2].map((at) => pulled(`i${at}`, at, ...names));
   const big = [1, 2, 3].map((n) => stored(`i${n}`, names, { bytes: 300 * mb }));

@@ -1,6 +1,6 @@
 /**
- * Decides which images go when the disk fills. Only images that Skep brought may go, and only while no container and no
- * recent definition needs them. In doubt an image stays.
+ * Chooses which images to remove when the disk fills up: only those that Skep pulled or received, and that no container
+ * or recent definition needs. When in doubt, an image is kept.
  */
 
 import type { Millis } from '../../../model/ids.ts';
@@ -10,24 +10,26 @@ import type { StoredImage } from '../../core/stored-image.ts';
 /** An image that Skep pulled or received. */
 export interface PulledImage {
   readonly id: string;
-  /** As they were asked for. */
+  /** The names it was requested by. */
   readonly names: readonly string[];
   readonly at: Millis;
-  /** No registry could give it again. */
+  /** A pushed image cannot be pulled again from a registry. */
   readonly isPushed?: boolean | undefined;
 }
 
-/** Removing an image takes a second, and the disk is looked at again soon. */
+/** Each removal takes a second, and the disk is checked again soon. */
 const removedMax = 8;
 const enoughBytes = 512 * 1_048_576;
 
-/** A push comes before the definition that names it, and other builds or a question may lie between them. */
+/** An image is pushed before the definition that uses it, possibly with other builds or a prompt in between. */
 const awaitedMs = 3_600_000;
 
 export const isJustPushed = ({ isPushed, at }: PulledImage, now: Millis): boolean =>
   isPushed === true && now - at < awaitedMs;
 
-/** Images that Skep pulled and no container uses, the oldest first. Each has all names under which somebody may need it. */
+/**
+ * Returns the images that Skep pulled and no container uses, oldest first, each with every name that could refer to it.
+ */
 export function unusedImages(
   pulled: readonly PulledImage[],
   stored: readonly StoredImage[],
@@ -38,7 +40,7 @@ export function unusedImages(
     .flatMap(({ id, names }) => {
       const image = listed.get(id);
       if (image === undefined || image.isUsed) return [];
-      // Another name is from somebody else, who may want the image.
+      // Any other name was added outside Skep, by someone who may still want the image.
       if (!image.names.every((name) => names.some((asked) => comesWith(asked, name)))) return [];
       return [{ ...image, names: [...new Set([id, ...names, ...image.names])] }];
     });
@@ -53,9 +55,8 @@ function comesWith(asked: string, name: string): boolean {
 }
 
 /**
- * The ids of those that go now: the oldest, until they free enough.
- *
- * @param needed names that the cluster needs
+ * Returns the IDs of the images to remove, oldest first, until enough space is freed.
+ * @param needed image names that the cluster needs
  */
 export function imagesToRemove(
   unused: readonly StoredImage[],

@@ -1,4 +1,4 @@
-/** How far one sink has got in each log of a cell: what the target has confirmed, what is on its way, and what waits. */
+/** Tracks one sink's progress through each log: which lines are confirmed, in flight or pending. */
 import { z } from 'zod';
 import { type SinkProgress, sinkProgressSchema } from '../../../api/log-sinks/sink-protocol.ts';
 import type { LogEntry } from '../../logs/core/log-entry.ts';
@@ -20,22 +20,25 @@ interface Unconfirmed {
   readonly hasDeleted: boolean;
 }
 
-/** A cell hears of a new sink within this time. */
+/** A cell learns of a new sink within this time. */
 const slackMs = 10_000;
 
 export class Positions {
   refused: SinkProgress['refused'];
   deleted: SinkProgress['deleted'];
-  /** A log begins with its first line from this time on. After that only its position counts, so the clock may jump. */
+  /**
+   * Forwarding starts at each log's first line from this time. After that only positions are used, so clock jumps are
+   * harmless.
+   */
   #since: number;
   #confirmed = new Map<string, number>();
   readonly #unconfirmed = new Map<string, Unconfirmed>();
-  /** Up to where logs have only lines from before the sink. */
+  /** For each log, the position up to which all lines predate the sink. */
   readonly #skipped = new Map<string, number>();
   readonly #advanced = new Set<string>();
   /** The time of the oldest line that has not been read. */
   #waiting = new Map<string, number>();
-  /** Deleted logs that the target has not heard of, and how many of them the lines on their way mention. */
+  /** Deleted logs not yet reported to the target, and how many of them the in-flight lines report. */
   #unsaid = 0;
   #saying = 0;
 
@@ -43,7 +46,7 @@ export class Positions {
     this.#since = since;
   }
 
-  /** False: the text is damaged, and nothing has changed. */
+  /** Restores saved state. Returns false, changing nothing, if the text is corrupt. */
   load(text: string): boolean {
     try {
       const saved = savedSchema.parse(JSON.parse(text));
@@ -70,7 +73,7 @@ export class Positions {
 
   /** Forgets the logs that the cell has deleted, and returns those that may have new lines for the sink. */
   due(logs: readonly StoredLog[], applications: readonly string[], now: number): StoredLog[] {
-    // Otherwise a cell whose clock is behind would take new lines for old ones.
+    // Otherwise a cell whose clock is behind would mistake new lines for old ones.
     if (now < this.#since) this.#since = now - slackMs;
     const all = new Map(logs.map((log) => [log.key, log]));
     const isWanted = ({ application = '' }: StoredLog): boolean =>
@@ -101,7 +104,7 @@ export class Positions {
       : { position };
   }
 
-  /** These entries are on their way. More may follow them. */
+  /** Marks entries as in flight. The log may have more after them. */
   took(key: string, entries: readonly LogEntry[], next: number): void {
     const [first, last] = [entries[0], entries.at(-1)];
     if (first === undefined && this.startOf(key).since !== undefined) this.#skipped.set(key, next);
@@ -112,7 +115,7 @@ export class Positions {
     this.#waiting.set(key, last.at);
   }
 
-  /** @param at of its oldest unread line. Undefined: it has none */
+  /** @param at the time of the log's oldest unread line, or undefined if there is none */
   setWaiting(key: string, at: number | undefined): void {
     if (at === undefined) this.#waiting.delete(key);
     else this.#waiting.set(key, at);
@@ -122,7 +125,7 @@ export class Positions {
     return this.#waiting.has(key);
   }
 
-  /** How many deleted logs the next lines must mention. */
+  /** Returns the number of deleted logs that the next batch must report. */
   takeUnsaid(): number {
     const count = this.#unsaid - this.#saying;
     this.#saying = this.#unsaid;
@@ -140,12 +143,12 @@ export class Positions {
     return this.#unconfirmed.size > 0 || this.#saying > 0;
   }
 
-  /** Infinity: no line waits. */
+  /** The time of the oldest pending line, or Infinity if there is none. */
   get oldestWaiting(): number {
     return [...this.#waiting.values()].reduce((low, at) => Math.min(low, at), Infinity);
   }
 
-  /** The target has all that was on its way. */
+  /** Marks all in-flight lines as delivered. */
   confirm(now: number): void {
     for (const [key, { next, hasDeleted }] of this.#unconfirmed) {
       this.#confirmed.set(key, next);
@@ -156,7 +159,7 @@ export class Positions {
     [this.#unsaid, this.#saying] = [this.#unsaid - this.#saying, 0];
   }
 
-  /** All that was on its way waits again. */
+  /** Marks all in-flight lines as pending again. */
   rewind(): void {
     for (const [key, { from }] of this.#unconfirmed) this.#waiting.set(key, from);
     this.#unconfirmed.clear();

@@ -1,11 +1,11 @@
-/** What a stored log holds, and how each entry is written as one line of text: `TIME KIND TEXT`. */
+/** Stored log entries and their one-line text encoding, `TIME KIND TEXT`. */
 
 export interface StoredLine {
   readonly kind: 'line';
   /** In ms since 1970. Times are not always in order, even within one log. */
   readonly at: number;
   readonly stream: 'stdout' | 'stderr';
-  /** Secrets are hidden already. It has no newline, but may end with a carriage return. */
+  /** Secrets are already masked. Contains no newline, but may end with a carriage return. */
   readonly text: string;
   /** The line was split, and the next one of this stream continues it. */
   readonly goesOn?: boolean;
@@ -30,15 +30,15 @@ export interface LogGap {
   readonly at: number;
   readonly from: number;
   readonly reason: GapReason;
-  /** A sentence for people. */
+  /** Human-readable explanation. */
   readonly text: string;
 }
 
-/** The container has passed a rate limit, so the rest of this second was dropped. */
+/** The container exceeded a rate limit, so its output for the rest of that second was dropped. */
 export interface LogDrop {
   readonly kind: 'dropped';
   readonly at: number;
-  /** A sentence for people. */
+  /** Human-readable explanation. */
   readonly text: string;
 }
 
@@ -60,13 +60,13 @@ export function entryText(entry: LogEntry): string {
   return `${entry.at} ${letters[entry.stream === 'stdout' ? 0 : 1]} ${entry.text}\n`;
 }
 
-/** Entries as the text of a block, and what its head says of them. */
+/** A run of entries encoded as block text, with the metadata for the block header. */
 export interface EntryRun {
   readonly text: string;
   readonly count: number;
-  /** How many of them are gaps or say that lines were dropped. */
+  /** Number of gap and dropped-line markers among the entries. */
   readonly marks: number;
-  /** The lowest and the highest time, also of the beginnings of gaps. */
+  /** Earliest and latest timestamps, including the start times of gaps. */
   readonly from: number;
   readonly to: number;
   readonly lastAt: number;
@@ -110,5 +110,5 @@ export function parseEntry(line: string): LogEntry {
     : { kind: 'line', at, stream, text };
 }
 
-/** @param text of a block */
+/** @param text the decompressed contents of a block */
 export const parseEntries = (text: string): LogEntry[] => text.split('\n').slice(0, -1).map(parseEntry);

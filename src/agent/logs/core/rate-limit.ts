@@ -1,11 +1,11 @@
 /**
- * Diego's limits of lines and bytes a second. The times of the lines count, and not when the cell reads them. So an
- * agent that reads late, or again, drops the same lines.
+ * Diego's per-second line and byte limits. They use line timestamps rather than read time, so a late or repeated read
+ * drops the same lines.
  */
 import type { LogLimit } from '../../../model/log-limit.ts';
 import type { LogEntry, StoredLine } from './log-entry.ts';
 
-/** A second, and the lines and bytes of it so far. -1 lines: the rest of it is dropped. */
+/** The current second and its line and byte counts. `lines` is -1 once the limit is exceeded. */
 export type RateState = readonly [second: number, lines: number, bytes: number];
 
 export class RateLimit {
@@ -23,10 +23,10 @@ export class RateLimit {
     return [this.#second, this.#lines, this.#bytes];
   }
 
-  /** The line itself, the one line that says that the rest is dropped, or nothing. */
+  /** Returns the line if it is within the limit, a drop notice for the first line over it, and otherwise undefined. */
   pass(line: StoredLine, bytes: number): LogEntry | undefined {
     const second = Math.floor(line.at / 1_000);
-    // The two streams overtake each other a little. A larger step back is a clock that was set.
+    // stdout and stderr can be slightly out of order. A larger step back means the clock was changed.
     if (second > this.#second || second < this.#second - 1)
       [this.#second, this.#lines, this.#bytes] = [second, 0, 0];
     if (this.#lines < 0) return undefined;

@@ -13,7 +13,7 @@ test.each([
   ['(?i)error', []],
 ])('%s', (source, texts) => expect(requiredTexts(source)).toEqual(texts));
 
-test('whatever an expression matches has one of its texts', () => {
+test('every matching line contains one of the required texts', () => {
   const parts = [
     'a',
     'b',

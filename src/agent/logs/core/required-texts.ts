@@ -1,9 +1,12 @@
-/** Finds plain texts of which each match of an expression has one. A search then skips most lines without reading them. */
+/**
+ * Extracts literals from a regex such that every match contains at least one. This lets a search skip most lines
+ * without parsing them.
+ */
 
 const token = /\\[pP]\{[^}]*\}|\\[xuck\dQ]|\\.|\[\^?\]?(?:\\.|[^\]\\])*\]|\{\d*,?\d*\}|./gs;
 const shortest = 2;
 
-/** Only ASCII. Empty: there are none, or the expression is too unusual to be sure. */
+/** Returns ASCII literals only. Empty if there are none, or if the regex is too unusual to analyze safely. */
 export function requiredTexts(source: string): string[] {
   const texts: string[] = [];
   let [best, run, depth] = ['', '', 0];
@@ -14,7 +17,7 @@ export function requiredTexts(source: string): string[] {
   if (/\(\?[a-z-]|\[:|\[\^?\]/i.test(source)) return [];
   for (const part of [...(source.match(token) ?? []), '|']) {
     if (/^\\[xuck\dQ]$/.test(part)) return [];
-    // The character before it may be absent.
+    // This quantifier can make the preceding character optional.
     if (/^[*?{]/.test(part)) run = run.slice(0, -1);
     const char = plainChar(part);
     if (char !== undefined && depth === 0) run += char;

@@ -10,29 +10,29 @@ const log = (guid: string, lastAt: number, bytes: number, hasLines = true) => ({
   oldest: hasLines ? {} : undefined,
 });
 
-test('on a disk that something else fills, the logs neither grow nor shrink', () => {
+test('freezes the log budget when other data fills the disk', () => {
   const disk = (freeMib: number) => ({ totalBytes: 20_000 * mib, freeBytes: freeMib * mib });
   const frozen = budgetOf(disk(400), 5, 300 * mib, budgetOf(disk(600), 5, 290 * mib, undefined));
   expect(budgetOf(disk(0), 5, 298 * mib, frozen).bytes).toBe(300 * mib);
   expect(budgetOf(disk(600), 5, 298 * mib, frozen).bytes).toBe(1_000 * mib);
 });
 
-test('the LRP that takes most loses lines, even when another has the largest log', () => {
+test('trims the LRP that uses the most space, even if another has the largest log', () => {
   const logs = [log('db', 1, 5 * mib), log('web', 2, 3 * mib), log('web', 3, 4 * mib)];
   expect(largestLog(logs)).toBe(logs[2]);
 });
 
-test('of small logs the oldest loses its lines, and one without lines stays to say so', () => {
+test('trims the oldest of several small logs, and keeps an emptied log as a record', () => {
   const logs = [log('web', 1, 8_192, false), log('web', 3, 90_000), log('web', 2, 20_000)];
   expect(largestLog(logs)).toBe(logs[2]);
 });
 
-test('an LRP that keeps crashing pushes out only its own logs', () => {
+test('a crash-looping LRP evicts only its own logs', () => {
   const logs = [log('db', 1, 1), log('web', 3, 1), log('web', 2, 1)];
   expect(surplusLog(logs)).toBe(logs[2]);
 });
 
-test('a clock that was set ahead counts after a day, and one that was set back at once', () => {
+test('trusts a forward clock jump after a day, and a backward jump immediately', () => {
   const start = trustClock(undefined, 1_000, 0);
   expect(trustClock(start, 99 * dayMs, dayMs - 1).offset).toBe(1_000);
   expect(trustClock(start, 99 * dayMs, dayMs).offset).toBe(98 * dayMs);

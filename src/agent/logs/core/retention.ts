@@ -1,9 +1,9 @@
-/** Decides how much the logs of a cell may take, and which of them lose lines. */
+/** Computes the disk budget for a cell's logs, and selects which logs to trim. */
 import type { LogSource } from './stored-log.ts';
 
 export const dayMs = 86_400_000;
 const mib = 2 ** 20;
-/** Twice of what the cell reports as a full disk. The store and images need that room more. */
+/** Twice the threshold at which the cell reports a full disk. The store and images have priority for this space. */
 export const reserveBytes = 512 * mib;
 export const leastBytes = 16 * mib;
 
@@ -13,7 +13,7 @@ export interface Budget {
   readonly isFrozen: boolean;
 }
 
-/** On a disk that something else fills, the logs keep what they have. They may tell what that was. */
+/** If other data fills the disk, logs keep their current size, since they may reveal the cause. */
 export function budgetOf(
   disk: { readonly totalBytes: number; readonly freeBytes: number },
   percent: number,
@@ -32,7 +32,7 @@ interface Owned {
   readonly lastAt: number;
 }
 
-/** Tasks have names of their own, so those of one application count together. */
+/** Each task has a unique name, so tasks are grouped by application. */
 const ownerOf = ({ source }: Owned): string =>
   source.kind === 'lrp' ? source.guid : `tasks of ${source.application}`;
 
@@ -50,11 +50,11 @@ function most<T>(all: Iterable<T>, weight: (one: T) => number): T | undefined {
 
 interface Sized extends Owned {
   readonly bytes: number;
-  /** Absent: all its lines are deleted. It stays for a while, and tells readers what is missing. */
+  /** Undefined if all lines were deleted. The empty log is kept for a while to show readers what is missing. */
   readonly oldest?: object | undefined;
 }
 
-/** The log that loses its oldest file: the largest of the LRP that takes most. Of small ones, the oldest. */
+/** Selects the log to trim from the LRP that uses the most space: its largest, or its oldest if all are small. */
 export function largestLog<T extends Sized>(logs: readonly T[]): T | undefined {
   const bytesOf = (all: readonly T[]): number => sumOf(all, ({ bytes }) => bytes);
   const ofOwner = most(Map.groupBy(logs, ownerOf).values(), bytesOf) ?? [];
@@ -64,7 +64,7 @@ export function largestLog<T extends Sized>(logs: readonly T[]): T | undefined {
   return most(2 * bytesOf(withLines) > bytesOf(ofOwner) ? withLines : ofOwner, ({ lastAt }) => -lastAt);
 }
 
-/** The log that goes when there are too many: the oldest of the LRP that has most. */
+/** Selects the log to delete when there are too many: the oldest of the LRP with the most logs. */
 export function surplusLog<T extends Owned>(logs: readonly T[]): T | undefined {
   return most(
     most(Map.groupBy(logs, ownerOf).values(), ({ length }) => length) ?? [],
@@ -72,13 +72,13 @@ export function surplusLog<T extends Owned>(logs: readonly T[]): T | undefined {
   );
 }
 
-/** How far the time of day was ahead of the monotonic clock, and until when that counts. */
+/** The wall clock's offset from the monotonic clock, and when that offset expires. */
 export interface TrustedClock {
   readonly offset: number;
   readonly until: number;
 }
 
-/** A clock that jumps ahead would make all logs too old. So a jump counts only when it has lasted for a day. */
+/** A forward clock jump would expire all logs, so it is only trusted after it has lasted a day. */
 export function trustClock(before: TrustedClock | undefined, now: number, monotonic: number): TrustedClock {
   const offset = now - monotonic;
   const isJump = before !== undefined && offset > before.offset + 60_000 && monotonic < before.until;

@@ -1,12 +1,12 @@
-/** The names of the files of a log. */
+/** File naming within a log directory. */
 
 export const noteName = 'log.json';
 
-/** One file of a log. A position counts the entries of a log from 0, and never changes. */
+/** One file of a log. A position is an entry's zero-based index in the log, and never changes. */
 export interface Segment {
   /** The position of its first entry. */
   readonly first: number;
-  /** The lowest and the highest time in it. Absent: the file is still open. */
+  /** Earliest and latest timestamps. Undefined while the file is open. */
   readonly times?: { readonly from: number; readonly to: number } | undefined;
 }
 
@@ -14,7 +14,7 @@ export function segmentName({ first, times }: Segment): string {
   return `${String(first).padStart(12, '0')}${times ? `-${times.from}-${times.to}` : ''}.zst`;
 }
 
-/** The files of a log in order. While a file is being closed it has two names, and the closed one counts. */
+/** Returns a log's segments in order. A file that is being closed has two names; the closed name wins. */
 export function segmentsOf(names: readonly string[]): Segment[] {
   const found = new Map<number, Segment>();
   for (const name of names) {

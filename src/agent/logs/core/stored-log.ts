@@ -1,4 +1,4 @@
-/** Whose lines a stored log has, and what is known about it without reading them. */
+/** The source and metadata of a stored log. */
 import { z } from 'zod';
 
 const sourceSchema = z.object({
@@ -12,13 +12,13 @@ const sourceSchema = z.object({
   /** The domain of the LRP or task. */
   application: z.string().optional(),
   definition: z.string().optional(),
-  /** The lines are those of this sidecar of the instance. */
+  /** Set if the log belongs to a sidecar of the instance. */
   sidecar: z.string().optional(),
 });
 
 export type LogSource = z.infer<typeof sourceSchema>;
 
-/** A log whose `log.json` was damaged passes for a task with the name of its directory. */
+/** False if `log.json` was damaged. Such a log is listed as a task named after its directory. */
 export const hasOwner = ({ kind, guid, instanceGuid }: LogSource): boolean =>
   kind !== 'task' || guid !== instanceGuid;
 
@@ -37,7 +37,7 @@ export const logNoteSchema = z.object({
   next: z.number(),
   /** Where the collector continues after the closed files. */
   cursor: z.string(),
-  /** The lowest and the highest time of all closed files, also of deleted ones. */
+  /** Earliest and latest timestamps across all closed files, including deleted ones. */
   firstAt: z.number(),
   lastAt: z.number(),
   isEnded: z.boolean(),
@@ -47,13 +47,13 @@ export type LogNote = z.infer<typeof logNoteSchema>;
 
 export interface StoredLog extends LogSource {
   readonly key: string;
-  /** The lowest and the highest time of its lines, also of deleted ones. Until it ends, newer lines may wait in the engine. */
+  /** Earliest and latest timestamps, including deleted lines. Until the log ends, the engine may hold newer lines. */
   readonly firstAt: number;
   readonly lastAt: number;
-  /** The cell has deleted the lines before this time. Absent: it has deleted none. */
+  /** Lines before this time have been deleted. Undefined if none were. */
   readonly deletedBefore?: number | undefined;
   /** The position after its last entry so far. */
   readonly next: number;
-  /** It gets no more lines. */
+  /** True once the log receives no more lines. */
   readonly isEnded: boolean;
 }

@@ -1,4 +1,4 @@
-/** Loads the search when a server first asks for one. An idle agent stays smaller so. */
+/** Loads the search code on first use, to reduce an idle agent's memory. */
 import type { SearchOptions, ServeSearch } from './serve-search.ts';
 
 export function lazySearch(options: SearchOptions): { serve: ServeSearch } {

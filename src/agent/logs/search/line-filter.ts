@@ -1,4 +1,4 @@
-/** Takes the entries that a search wants out of a block. */
+/** Extracts the entries that match a search from a block. */
 import type { LogSearch } from '../../../api/logs/log-search.ts';
 import { type CompileLinear, expressionOf } from '../../../base/core/expression.ts';
 import { plainText } from '../../../base/core/log-text.ts';
@@ -9,14 +9,14 @@ import { everyBlock, type SkipBlocks, skipBlocksWithout } from './skip-blocks.ts
 
 export interface LineFilter {
   entriesOf(block: ReadBlock): LogEntry[];
-  /** Those of the period and the stream, whether they match or not. */
+  /** Returns all entries in the time range and stream, whether or not they match the pattern. */
   allOf(block: ReadBlock): LogEntry[];
   readonly matches: (entry: LogEntry) => boolean;
-  /** Leaves out blocks of which `entriesOf` would take nothing. */
+  /** Skips blocks for which `entriesOf` would return nothing. */
   readonly skip: SkipBlocks;
 }
 
-/** Marks pass every filter but the period, because the lines that they stand for might have matched. */
+/** Gap and drop markers pass every filter except the time range, because the missing lines might have matched. */
 export function lineFilter(query: LogSearch, linear: CompileLinear | undefined): LineFilter {
   const { since = -Infinity, until = Infinity, stream, grep, ignoreCase = false, invert = false } = query;
   const expression = grep === undefined ? undefined : expressionOf(grep, linear, ignoreCase);
@@ -31,7 +31,7 @@ export function lineFilter(query: LogSearch, linear: CompileLinear | undefined):
   return {
     entriesOf(block) {
       const text = block.text();
-      // A damaged block has a gap in place of its lines, and its head does not know that.
+      // A damaged block yields a gap that its header does not count.
       const hasMarks = block.marks > 0 || /^\d+ !/.test(text.toString('latin1', 0, 20));
       const all =
         hasMarks || finderOf === undefined || hasCodes(text)
@@ -46,16 +46,16 @@ export function lineFilter(query: LogSearch, linear: CompileLinear | undefined):
   };
 }
 
-/** As the engine's log is shown, without the carriage return of a terminal. */
+/** Strips a terminal's trailing carriage return, as for logs read from the engine. */
 export const shownText = (text: string): string => (text.endsWith('\r') ? text.slice(0, -1) : text);
 
-/** A colour or a carriage return may stand in the middle of the text that is looked for. */
+/** A colour code or carriage return can appear in the middle of the search text. */
 const hasCodes = (bytes: Buffer): boolean => bytes.includes(0x1b) || bytes.includes(0x0d);
 
 const plainBytes = (bytes: Buffer): Buffer =>
   hasCodes(bytes) ? Buffer.from(plainText(bytes.toString('latin1')), 'latin1') : bytes;
 
-/** Where the next of some texts is, or -1. */
+/** Returns the offset of the next occurrence of any search text, or -1. */
 type Find = (from: number) => number;
 
 function finders(texts: readonly string[], ignoreCase: boolean): (text: Buffer) => Find {
@@ -67,7 +67,7 @@ function finders(texts: readonly string[], ignoreCase: boolean): (text: Buffer) 
   const escaped = texts.map((text) => text.replace(/\W/g, '\\$&'));
   const any = new RegExp(escaped.join('|'), ignoreCase ? 'gi' : 'g');
   return (text) => {
-    // In latin1, positions of characters are positions of bytes.
+    // In latin1, character offsets equal byte offsets.
     const chars = text.toString('latin1');
     return (from) => {
       any.lastIndex = from;

@@ -1,4 +1,4 @@
-/** The search in the files of a cell. It may keep a processor busy for long, so it runs in a process of its own. */
+/** Searches a cell's log files. This can be CPU-intensive, so it runs in a separate process. */
 
 import { contextTaker, wantsContext } from '../../../api/logs/log-context.ts';
 import { disorderMs, logName, tailGroup } from '../../../api/logs/log-filter.ts';
@@ -22,7 +22,7 @@ import { everyBlock } from './skip-blocks.ts';
 
 export interface SearchedLog extends Pick<StoredLog, 'key' | 'firstAt' | 'lastAt'> {
   readonly found: FoundLog;
-  /** Its last entries, if the disk has not taken them. */
+  /** The latest entries, if they are not on disk yet. */
   readonly unsaved?: UnsavedRun | undefined;
   /** Set when the client may continue this log from the engine. */
   readonly present?: PresentLog | undefined;
@@ -31,9 +31,9 @@ export interface SearchedLog extends Pick<StoredLog, 'key' | 'firstAt' | 'lastAt
 export interface SearchJob {
   readonly directory: string;
   readonly query: LogSearch;
-  /** The id of a log is its place here. */
+  /** A log's ID is its index in this array. */
   readonly logs: readonly SearchedLog[];
-  /** What the limits have deleted of these logs, and of those that are gone whole. */
+  /** Time ranges removed by retention limits, from these logs and from fully deleted ones. */
   readonly deleted: readonly DeletedLog[];
   readonly cellId: string;
 }
@@ -41,9 +41,9 @@ export interface SearchJob {
 /** The part of a log that is sent. */
 interface Part {
   readonly log: SearchedLog;
-  /** The position after the last entry that counts. The agent writes on while the search runs. */
+  /** The position after the last entry to include, since the agent keeps writing during the search. */
   readonly end: number;
-  /** With `tail`: the blocks to send by their position, the oldest last, and how many of their last entries. */
+  /** With `tail`, maps each block's position to the number of trailing entries to send, newest block first. */
   readonly taken: Map<number, number>;
   count: number;
 }
@@ -104,7 +104,7 @@ async function endOf(
   return { end, last };
 }
 
-/** The disk may take the unsaved entries while it runs. */
+/** Reads a log's files and unsaved entries. Avoids duplicates if those entries are flushed during the search. */
 async function* readLog(
   directory: string,
   { key, unsaved }: SearchedLog,
@@ -120,7 +120,7 @@ async function* readLog(
 
 async function* filesOf(job: SearchJob, part: Part, isNewestFirst: boolean): AsyncGenerator<ReadBlock[]> {
   const { since, until, before = 0, stream } = job.query;
-  // The lines before a match may be far back if only one stream counts.
+  // With a stream filter, the context before a match may be much further back.
   const isWhole = isNewestFirst || (before > 0 && stream !== undefined);
   const position = isWhole ? 0 : Math.max(0, ([...part.taken.keys()].at(-1) ?? 0) - before);
   for await (const blocks of readLog(job.directory, part.log, {
@@ -144,7 +144,7 @@ async function* forwards(job: SearchJob, part: Part, filter: LineFilter): AsyncG
   }
 }
 
-/** It skips no block, because the lines around a match may be in the next one. */
+/** Reads every block, because a match's context lines may be in an adjacent one. */
 async function* withContext(
   job: SearchJob,
   part: Part,
@@ -164,7 +164,7 @@ async function* withContext(
   }
 }
 
-/** Marks of dropped lines that follow each other become one, because a flood has one each second. */
+/** Merges consecutive drop markers, because a log flood produces one per second. */
 function linesOf(log: number, entries: readonly LogEntry[]): FoundLine[] {
   const lines: FoundLine[] = [];
   for (const entry of entries) {
@@ -188,8 +188,8 @@ interface Hit {
 }
 
 /**
- * Reads backwards until each group has its lines, and notes only where they are. So a long tail takes no memory.
- * Returns the groups that have all their lines.
+ * Reads backwards until each group has enough lines, recording only their positions to keep memory use low. Returns the
+ * groups that reached the requested count.
  */
 async function takeTails(job: SearchJob, parts: readonly Part[], filter: LineFilter): Promise<string[]> {
   async function* backwards(part: Part): AsyncGenerator<Batch<Hit>> {

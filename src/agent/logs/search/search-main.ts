@@ -1,4 +1,4 @@
-/** Reads a job from standard input, and writes each message of the answer as one line of JSON. */
+/** Reads a search job from stdin and writes each response message as a line of JSON. */
 import { once } from 'node:events';
 import { readdir, writeFile } from 'node:fs/promises';
 import { getPriority, setPriority } from 'node:os';
@@ -9,7 +9,7 @@ import { lineFilter } from './line-filter.ts';
 import { type SearchJob, searchFiles } from './search-files.ts';
 
 export async function searchMain(): Promise<void> {
-  // It inherits the agent's high priority and its protection from the kernel's killer. Containers come first.
+  // Drop the high priority and OOM protection inherited from the agent, so containers take precedence.
   for (const thread of await readdir('/proc/self/task'))
     setPriority(Number(thread), Math.max(10, getPriority()));
   await writeFile('/proc/self/oom_score_adj', '1000').catch(() => undefined);

@@ -1,17 +1,17 @@
-/** Runs one search in a process that ends afterwards, and gives its memory back so. */
+/** Runs each search in a separate process, so its memory is released on exit. */
 import { Readable } from 'node:stream';
 import type { Clock } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { runProgram } from '../../../base/run-program.ts';
 import type { SearchJob } from './search-files.ts';
 
-/** It waits while `onOutput` does. Throws why it failed, or the reason of the signal. */
+/** Pauses while `onOutput` is pending. Throws the search error or the signal's abort reason. */
 export type RunSearch = (
   job: SearchJob,
   options: { clock: Clock; signal: AbortSignal; onOutput(chunk: Buffer): Promise<void> },
 ) => Promise<void>;
 
-/** Frequent small collections free the files that it has searched. */
+/** Frequent, small garbage collections free the files already searched. */
 const nodeFlags = [
   '--max-old-space-size=512',
   '--max-semi-space-size=1',

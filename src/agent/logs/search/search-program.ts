@@ -1,6 +1,6 @@
 /**
- * The program that searches. It runs only where it is loaded with `await import()`: the build then makes it a file of
- * its own, which Node can start.
+ * Entry point of the search process. Load it only with `await import()`, so the build emits a separate file that Node
+ * can run.
  */
 export const searchProgram = import.meta.filename;
 

@@ -1,4 +1,4 @@
-/** Answers a server's search of logs. The agent only passes bytes on, so no search delays its other work. */
+/** Serves log search requests. The agent only relays bytes, so searches do not delay its other work. */
 import type { StreamRequest } from '../../../api/cells/cell-protocol.ts';
 import { packFrame } from '../../../api/cells/stream-frames.ts';
 import { isNamed, logName } from '../../../api/logs/log-filter.ts';
@@ -17,11 +17,11 @@ import { type RunSearch, searchInProcess } from './search-process.ts';
 
 export const searchLimits = {
   atOnce: 4,
-  /** For a free place. */
+  /** Maximum wait for a free slot. */
   waitMs: 20_000,
-  /** Without the time in which the reader takes nothing. */
+  /** Excludes time spent waiting for the client to read. */
   workMs: 120_000,
-  /** A pager that somebody left open must not keep its place. */
+  /** A pager left open must not hold a slot forever. */
   stalledMs: 300_000,
 };
 const unsavedText = 'the host could not write the lines to disk before its agent stopped';
@@ -77,7 +77,7 @@ interface Run {
   readonly ms: Record<Run['phase'], number>;
 }
 
-/** Tells the server that the search lives. Throws when it has passed a limit. */
+/** Sends keepalives to the server, and throws when the search exceeds a time limit. */
 async function watch(clock: Clock, run: Run, socket: Socket, signal: AbortSignal): Promise<void> {
   const { atOnce, waitMs, workMs, stalledMs } = searchLimits;
   while (await pause(clock, beatMs, signal)) {
@@ -90,7 +90,7 @@ async function watch(clock: Clock, run: Run, socket: Socket, signal: AbortSignal
         `the search took over ${workMs / 1_000} s: use a shorter time range or a simpler expression`,
       );
     if (run.ms.stalled >= stalledMs) {
-      // Only that ends a send that waits.
+      // Closing the socket is the only way to unblock a pending send.
       socket.close(1000, 'the client stopped reading');
       throw new SkepError('Timeout', 'the client stopped reading the results');
     }
@@ -98,7 +98,7 @@ async function watch(clock: Clock, run: Run, socket: Socket, signal: AbortSignal
   }
 }
 
-/** The store has `EPOCH/NUMBER`. */
+/** Extracts the definition number from the stored `EPOCH/NUMBER`. */
 function definitionOf({ definition }: StoredLog): number | undefined {
   const number = Number(definition?.split('/').at(-1));
   return Number.isInteger(number) ? number : undefined;
@@ -118,7 +118,7 @@ function isAsked(query: LogSearch, log: StoredLog): boolean {
   );
 }
 
-/** Logs that were too old have left no trace. */
+/** Reports a query that reaches beyond the retention period, since expired logs leave no record. */
 function expiredOf({ since, until }: LogSearch, cellId: string, keptMs: number, now: number): MissingLogs[] {
   if ((since ?? until ?? now) >= now - keptMs) return [];
   const text = `the host keeps logs for ${plural(Math.round(keptMs / 86_400_000), 'day')}`;
@@ -133,7 +133,7 @@ function ownerlessOf(query: LogSearch, cellId: string, logs: readonly StoredLog[
     .map(({ firstAt: from, lastAt: to }) => ({ reason: 'damaged', cellId, from, to, text }));
 }
 
-/** Their rows do not say which containers they were. */
+/** Returns matching deleted logs. Their records do not identify containers, so an instance GUID matches none. */
 async function goneOf(directory: string, query: LogSearch): Promise<DeletedLog[]> {
   const { application, instanceGuid } = query;
   const all = instanceGuid === undefined ? await readDeleted(directory) : [];

@@ -1,6 +1,6 @@
 /**
- * Most of a search is decompression, and most blocks lack what it looks for. So other threads decompress blocks ahead,
- * and only a block that has one of the texts is read line by line.
+ * Search time is mostly decompression, and most blocks have no match. Blocks are therefore decompressed ahead on other
+ * threads, and parsed only if they contain a required text.
  */
 import { freeWhole } from '../../../base/buffers.ts';
 import type { ReadBlock } from '../log-files.ts';
@@ -15,8 +15,8 @@ export async function* everyBlock(files: AsyncIterable<ReadBlock[]>): AsyncGener
 }
 
 /**
- * It waits for the other logs of a search only at a block that may match, or at the end of a file. So a log without a
- * match keeps no file in memory meanwhile.
+ * Yields to the search's other logs only at a candidate block or the end of a file, so a log without matches holds no
+ * file in memory while it waits.
  */
 export function skipBlocksWithout(hasText: (bytes: Buffer) => boolean): SkipBlocks {
   async function wanted(block: ReadBlock): Promise<ReadBlock | undefined> {
@@ -42,6 +42,6 @@ export function skipBlocksWithout(hasText: (bytes: Buffer) => boolean): SkipBloc
 
 const noText = (): Buffer => Buffer.alloc(0);
 
-/** A block without entries, whose times say how far the search has come. */
+/** Returns an empty block whose timestamps indicate the search's progress. */
 const endOf = (blocks: readonly ReadBlock[]): ReadBlock[] =>
   blocks.slice(-1).map(({ from, to }) => ({ first: -1, count: 0, marks: 0, from, to, text: noText }));

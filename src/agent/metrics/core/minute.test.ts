@@ -38,7 +38,7 @@ test('the old and the new container of an update share one series', () => {
   });
 });
 
-test('counters that begin again give no negative rate and no peak', () => {
+test('a counter reset produces neither a negative rate nor a spike', () => {
   const before = [measured('a', { at: 0, cpuMs: 9e6, rxBytes: 9e9 })];
   const again = { cpuMs: 1_000, rxBytes: 50 };
   expect(valuesOf([measured('a', again, 8_000)], before)).toMatchObject({
@@ -46,7 +46,7 @@ test('counters that begin again give no negative rate and no peak', () => {
     rxBytesPerS: undefined,
   });
   expect(valuesOf([measured('a', again)], before)?.cpuPercent).toBeUndefined();
-  // The first reading of an agent finds what the container has used in weeks.
+  // An agent's first reading may include weeks of accumulated usage.
   expect(valuesOf(before, [])).toMatchObject({
     cpuPercent: undefined,
     rxBytesPerS: undefined,

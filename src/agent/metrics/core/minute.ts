@@ -1,4 +1,4 @@
-/** Collects the readings of one minute, and makes its rows. */
+/** Aggregates one minute of readings into rows. */
 
 import { usageEveryMs } from '../../../api/cells/usage-shapes.ts';
 import type { Point, SeriesKind } from '../../../api/metrics/history-shapes.ts';
@@ -17,7 +17,7 @@ export class Minute {
     this.at = at;
   }
 
-  /** The readings of a series join as the minutes of a longer time do. */
+  /** Readings are aggregated the same way that minutes are aggregated into longer periods. */
   add(kind: SeriesKind, name: string, values: Values): void {
     const key = `${kind} ${name}`;
     const series = this.#series.get(key) ?? { kind, name, sum: new PointSum() };
@@ -36,10 +36,9 @@ export class Minute {
 export const keyOf = ({ name, instanceGuid }: Measured): string => `${name} ${instanceGuid}`;
 
 /**
- * What each instance has used since the readings before. During an update an instance has two containers: their CPU and
- * network add up, and the larger memory counts, because each has a limit of its own.
- *
- * @param before by `keyOf`
+ * Computes each instance's usage since the previous readings. During an update an instance has two containers: CPU and
+ * network are summed, but memory is the larger of the two, because each has its own limit.
+ * @param before the previous readings, indexed by `keyOf`
  */
 export function instanceValues(
   measured: readonly Measured[],
@@ -67,7 +66,7 @@ export function instanceValues(
 
 type Counter = 'cpuMs' | 'rxBytes' | 'txBytes';
 
-/** Per second. Undefined: nobody knows when the counter had which value. */
+/** Returns the rate per second, or undefined if the counter has no usable baseline. */
 function rateOf(
   { reading, startedAt }: Measured,
   before: UsageReading | undefined,
@@ -77,7 +76,7 @@ function rateOf(
   if (now === undefined) return undefined;
   if (before !== undefined && then !== undefined && now >= then)
     return reading.at > before.at ? (1_000 * (now - then)) / (reading.at - before.at) : undefined;
-  // A new container counts from zero. Its network may be that of the host, which does not.
+  // A new container's CPU counter starts at zero. Its network counters may be the host's, which do not.
   const ageMs = reading.at - (startedAt ?? -Infinity);
   return counter === 'cpuMs' && ageMs >= 500 && ageMs < 2 * usageEveryMs ? (1_000 * now) / ageMs : undefined;
 }

@@ -1,16 +1,16 @@
-/** Decides which files of the history go. */
+/** Selects the metrics history files to delete. */
 import { historyDays } from '../../../api/metrics/history-shapes.ts';
 import { dayMs, dayOf, startOf } from './rows.ts';
 
-/** A file takes whole blocks of the disk. */
+/** Files occupy whole disk blocks. */
 export const blockBytes = 4_096;
 
 export interface DayUse {
   readonly day: string;
   readonly bytes: number;
-  /** Of these, the files of one block that get no more rows: tasks, and LRPs that came and went. */
+  /** The part of `bytes` used by finished single-block files, from tasks and short-lived LRPs. */
   readonly shortBytes: number;
-  /** How many rows the host itself has. */
+  /** Number of rows in the host's own series. */
   readonly minutes: number;
 }
 
@@ -19,7 +19,7 @@ export const budgetOf = (diskBytes: number): number => Math.min(2 ** 30, Math.ma
 
 export interface Removals {
   readonly days: readonly string[];
-  /** Only the short files of these days go. */
+  /** Days from which only the short files are deleted. */
   readonly shortOf: readonly string[];
 }
 
@@ -29,14 +29,14 @@ const historyMinutes = historyDays * 1_440;
 export function removals(uses: readonly DayUse[], now: number, budget: number): Removals {
   const sum = (some: readonly DayUse[], of: 'bytes' | 'shortBytes' | 'minutes'): number =>
     some.reduce((all, use) => all + use[of], 0);
-  // A clock may jump by years. So a day is only old when the later days also hold the rows of 30 days.
+  // The clock can jump by years, so a day only expires once later days hold 30 days' worth of rows.
   const isOld = ({ day }: DayUse, place: number): boolean =>
     startOf(day) + (historyDays + 1) * dayMs <= now &&
     sum(uses.slice(place + 1), 'minutes') >= historyMinutes;
   const days = uses.filter(isOld).map(({ day }) => day);
   const kept = uses.filter(({ day }) => !days.includes(day));
   let [bytes, shortBytes] = [sum(kept, 'bytes'), sum(kept, 'shortBytes')];
-  // Thousands of tasks push out only each other, as long as the rest needs at most three quarters of the room.
+  // Large numbers of tasks evict only other tasks, as long as everything else fits in three quarters of the budget.
   const shortOf: string[] = [];
   for (const use of kept) {
     if (bytes <= budget || shortBytes <= budget / 4) break;

@@ -1,6 +1,6 @@
 /**
- * The files of the history: one for each series and day, with one row of fixed size for each minute. A row has the
- * minute since 1970, its measures as 32-bit floats (NaN: not measured), and a checksum. All are little-endian.
+ * The metrics history format: one file per series and day, with one fixed-size row per minute. A row holds the minute
+ * since 1970, the values as 32-bit floats (NaN if not measured) and a checksum, all little-endian.
  */
 import { type Measure, minuteMs, type Point, type SeriesKind } from '../../../api/metrics/history-shapes.ts';
 
@@ -24,7 +24,7 @@ const ofInstance = [
 /** An `io` file has the disk I/O for the rows of the `host` file with the same name. */
 type FileKind = SeriesKind | 'io';
 
-/** Old files must stay readable, so other measures need another kind. */
+/** Old files must stay readable, so adding a metric requires a new file kind. */
 const columns: Readonly<Record<FileKind, readonly Measure[]>> = {
   instance: ofInstance,
   host: [...ofInstance, 'diskPercent'],
@@ -45,7 +45,7 @@ export function encodeRow({ kind, point }: { readonly kind: FileKind; readonly p
   return new Uint8Array(view.buffer);
 }
 
-/** A power cut or a full disk may leave a part of a row, and later rows follow it. So this searches for the next whole one. */
+/** A power failure or full disk can leave a partial row mid-file, so this scans ahead to the next valid row. */
 export function decodeRows(kind: FileKind, bytes: Uint8Array, take: (point: Point) => void): void {
   const [size, measures] = [rowBytes(kind), columns[kind]];
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -69,7 +69,7 @@ export function decodeRows(kind: FileKind, bytes: Uint8Array, take: (point: Poin
   }
 }
 
-/** Mixes word by word, because a call of zlib's CRC for each row would take longer than all the rest. */
+/** Hashes word by word, because calling zlib's CRC for each row would dominate the run time. */
 function checksum(view: DataView, from: number, to: number): number {
   let hash = 0x811c9dc5;
   for (let at = from; at < to; at += 4) {
@@ -79,20 +79,20 @@ function checksum(view: DataView, from: number, to: number): number {
   return hash >>> 0;
 }
 
-/** The directory of a day, by UTC. */
+/** Returns the directory name for the UTC day that contains `at`. */
 export const dayOf = (at: number): string => new Date(at).toISOString().slice(0, 10);
 
-/** NaN when it is no directory of a day. */
+/** Returns NaN if `day` is not a day directory name. */
 export const startOf = (day: string): number =>
   /^\d{4}-\d\d-\d\d$/.test(day) ? Date.parse(`${day}T00:00:00Z`) : Number.NaN;
 
-/** The path below the directory of a day, such as `instance.web%2F0`. A name that is too long for a file continues below it. */
+/** Returns the path within a day directory, such as `instance.web%2F0`. Long names are split across subdirectories. */
 export function pathOf(kind: FileKind, name: string): string {
   const escaped = `${kind}.${encodeURIComponent(name.toWellFormed())}`;
   return escaped.replace(/.{200}(?=.)/g, '$&+/+');
 }
 
-/** Undefined for a file of another kind, or of somebody else. */
+/** Returns the series name, or undefined for a file of another kind or an unrelated file. */
 export function nameOf(kind: FileKind, path: string): string | undefined {
   if (!path.startsWith(`${kind}.`)) return undefined;
   try {

@@ -218,7 +218,7 @@ function containerSpec(
     ],
     dir: '/',
     user: `${database.uid}:${database.gid}`,
-    // Replay needs room for its buffers, however small the service's own limit is.
+    // Replay needs memory for its buffers, however small the service's own limit is.
     memoryMb: memoryMb && Math.max(memoryMb, 128),
     diskMb: 0,
     cpuWeight: 100,

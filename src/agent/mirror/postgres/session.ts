@@ -38,7 +38,7 @@ export class PsqlSession {
    */
   query<T>(query: SqlQuery<T>, timeoutMs = queryTimeoutMs): Promise<T> {
     return this.#run(query, timeoutMs, this.#connection).catch((error: unknown) => {
-      // The pool may be full. The server says so in its own language, so any rejection gets a second try.
+      // The pool may be full. The server's error message is localized, so retry on any rejection.
       if (this.#connection !== 'ordinary' || !isRejection(error)) throw error;
       return this.#run(query, timeoutMs, 'logical');
     });

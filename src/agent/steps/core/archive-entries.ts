@@ -3,15 +3,15 @@ import { StepError, tooLarge } from './step-error.ts';
 
 export interface ArchiveEntry {
   readonly name: string;
-  /** `file`, `directory`, `symlink`, `link`, or what else tar calls it. */
+  /** `file`, `directory`, `symlink`, `link` or another tar entry type. */
   readonly type: string;
   readonly size: number;
   readonly mode: number;
-  /** Where a link leads. */
+  /** The link target. */
   readonly target?: string | undefined;
 }
 
-/** Diego's limit of inodes. */
+/** Diego's inode limit. */
 export const entriesMax = 200_000;
 const pathMaxChars = 4_096;
 /** The agent holds all names in its memory. */
@@ -34,12 +34,15 @@ export class ArchiveCheck {
     this.#maxBytes = maxBytes;
   }
 
-  /** All that the entries name or lie in. A parent comes before its children. */
+  /** All explicit and implied directories, parents first. */
   get directories(): string[] {
     return [...this.#types].flatMap(([path, type]) => (type === 'directory' ? path : []));
   }
 
-  /** The entry as it is unpacked. Undefined: there is nothing to unpack. Throws `StepError`. */
+  /**
+   * Validates and normalizes an entry. Returns undefined if there is nothing to extract, and throws `StepError` if it
+   * is rejected.
+   */
   admit({ name, type, size, mode, target = '' }: ArchiveEntry): ArchiveEntry | undefined {
     const path = this.#pathOf(name);
     this.#count(type === 'file' ? size : 0);
@@ -53,11 +56,11 @@ export class ArchiveCheck {
     if (type === 'link' && linked === path && this.#types.has(path)) return undefined;
     if (type === 'link' && this.#types.get(linked) !== 'file')
       throw wrong(name, 'is a hard link to a file that is not in the archive');
-    // A symbolic link may lead anywhere, as those of a Python venv do, because nothing is written through it.
+    // A symlink may point anywhere, as in a Python venv, because nothing is written through it.
     if (type === 'symlink' && (target === '' || !isUsable(target)))
       throw wrong(name, 'has an invalid link target');
     this.#note(name, path, type === 'link' ? 'file' : type);
-    // The user must be able to fill a directory, and no file gets the setuid bit.
+    // Keep directories writable by their owner, and strip the setuid bit.
     const rights = (mode & 0o777) | (type === 'directory' ? 0o700 : 0);
     return { name: path, type, size: type === 'file' ? size : 0, mode: rights, target: linked };
   }
@@ -77,7 +80,7 @@ export class ArchiveCheck {
     if (++this.#entries > entriesMax) throw new StepError(`the archive has more than ${entriesMax} files`);
   }
 
-  /** A path keeps its type, so nothing is ever written through a link of the archive. */
+  /** A path cannot change type, so nothing is ever written through a symlink from the archive. */
   #note(name: string, path: string, type: string): void {
     const above = [...path.matchAll(/\//g)].map(({ index }) => [path.slice(0, index), 'directory'] as const);
     for (const [one, wanted] of [...above, [path, type] as const]) {

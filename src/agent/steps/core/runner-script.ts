@@ -1,15 +1,14 @@
 /**
- * The script that a container with steps gets, beside the host's static busybox. It decides nothing. Its `init` is the
- * first process: it passes output and signals on, and at the end exits or becomes the container's own command.
- *
- * A container keeps the script of the agent that created it. So a later agent must still be able to call these verbs.
+ * The script that a container with steps gets, along with the host's static busybox. It makes no decisions. Its `init`
+ * is the first process: it forwards output and signals, then exits or execs the container's own command.
+ * A container keeps the script it was created with, so later agents must stay compatible with these verbs.
  */
 
 export const toolsPath = '/.skep/bin';
-/** A tmpfs. Each step has a directory there, which is made only once. */
+/** A tmpfs with one directory per step, each created only once. */
 export const statePath = '/.skep/run';
 
-/** The words that run a verb of the script. */
+/** Builds the command line that runs one of the script's verbs. */
 export const runnerCommand = (...words: readonly string[]): string[] => [
   `${toolsPath}/busybox`,
   'sh',
@@ -17,7 +16,8 @@ export const runnerCommand = (...words: readonly string[]): string[] => [
   ...words,
 ];
 
-// Each variable begins with `skep_`, because the shell would pass on a new value of a variable of the container.
+// Variables are prefixed with `skep_`, because assigning to one of the container's variables would change it for child
+// processes.
 export const runnerScript = `skep_box=${toolsPath}/busybox
 skep_state=${statePath}
 skep_init=$skep_state/init

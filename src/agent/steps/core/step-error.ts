@@ -1,7 +1,7 @@
-/** How steps fail. */
+/** Error types for failed steps. */
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 
-/** The step has failed, and another try would not help. Every role may read the message. */
+/** A step failure that a retry would not fix. The message is visible to all roles. */
 export class StepError extends SkepError {
   constructor(message: string) {
     super('InvalidRequest', message);
@@ -11,7 +11,7 @@ export class StepError extends SkepError {
 export const tooLarge = (what: string, maxBytes: number): StepError =>
   new StepError(`${what} more than the limit of ${Math.floor(maxBytes / 2 ** 20)} MiB`);
 
-/** A request has failed. `unsent`: nothing of it has left. `silent`: the other side took too long. */
+/** A failed request. `unsent` means nothing was sent, and `silent` means the peer timed out. */
 export class HttpError extends StepError {
   readonly kind: 'unsent' | 'silent' | 'broken';
 
@@ -21,14 +21,14 @@ export class HttpError extends StepError {
   }
 }
 
-/** The container has got no connection. */
+/** The container could not establish a connection. */
 export class ConnectError extends HttpError {
   constructor(host: string, why: string) {
     super('unsent', `the container cannot connect to ${host}: ${why}`);
   }
 }
 
-/** To a container, an address that its egress rules forbid looks like a server that is down. */
+/** Adds a hint about egress rules, because a blocked address looks like a server that is down. */
 export const requestFailure = (error: unknown, { egress }: { readonly egress?: unknown }): string =>
   error instanceof ConnectError && egress !== undefined
     ? `${error.message} (its egress rules may be blocking the connection)`

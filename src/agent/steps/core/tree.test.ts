@@ -8,7 +8,7 @@ const graceMs = 10_000;
 const run = (path: string): Step => ({ kind: 'run', path });
 const [a, b, c] = [run('a'), run('b'), run('c')];
 
-/** All that it knows goes through JSON each time, as after a restart of the agent. */
+/** Drives a step tree, round-tripping its progress through JSON each time to simulate agent restarts. */
 function tree(work: WithSteps) {
   let [progress, now]: [Progress, number] = [{}, 0];
   const lines: string[] = [];
@@ -36,7 +36,7 @@ function tree(work: WithSteps) {
   };
 }
 
-test('[diego 170] serial stops at the first failure, and a cancel reaches only the step that runs', () => {
+test('[diego 170] serial stops at the first failure, and cancels only the running step', () => {
   const failing = tree({ main: serial(a, b, c) });
   expect([failing.open(), failing.end('a'), failing.open()]).toEqual([['a'], undefined, ['b']]);
   expect(failing.end('b', 3)).toEqual({
@@ -83,11 +83,11 @@ test('[diego 168] a timeout adds the errors of steps that failed by themselves',
   expect(steps.end('b', 143)?.error).toBe('exceeded 1m30.5s timeout; step 1 (run a): Exited with status 1');
 });
 
-test('a step whose end is known has not timed out, however late the agent looks', () => {
+test('a step with a recorded outcome does not time out, however late the agent checks', () => {
   expect(tree({ main: timeout(500, a) }).end('a', 0, 60_000)).toEqual({ isFailed: false });
 });
 
-test('[diego 174] emitProgress writes each message once, and no empty one', () => {
+test('[diego 174] emitProgress writes each message once and skips empty ones', () => {
   const messages = { startMessage: 'begins', successMessage: 'done', failureMessagePrefix: 'broke' };
   const linesOf = (status: number, given: object) => {
     const steps = tree({ main: { kind: 'emitProgress', action: a, ...given } });
@@ -100,7 +100,7 @@ test('[diego 174] emitProgress writes each message once, and no empty one', () =
   expect([linesOf(0, { startMessage: '' }), linesOf(2, {})]).toEqual([[], []]);
 });
 
-test('it is ready when the set-up has ended and the last steps of main have begun', () => {
+test('is ready once setup has finished and the last steps of main have started', () => {
   const steps = tree({ setup: run('s'), main: parallel(a, serial(b, c)) });
   const readiness = ['s', 'b'].map((path) => [steps.look().isReady, steps.end(path)][0]);
   expect([...readiness, steps.look().isReady]).toEqual([false, false, true]);
@@ -109,7 +109,7 @@ test('it is ready when the set-up has ended and the last steps of main have begu
   expect(failed.look()).toMatchObject({ isReady: false, open: [] });
 });
 
-test('every tree ends, opens no step twice, and leaves none open', () => {
+test('every tree terminates, starts no step twice and leaves none running', () => {
   const { step } = fc.letrec<{ step: Step }>((tie) => ({
     step: fc.oneof(
       { maxDepth: 4 },
@@ -142,7 +142,7 @@ test('every tree ends, opens no step twice, and leaves none open', () => {
   );
 });
 
-test('a timeout knows the step that it cancelled, and codependent the one that ended', () => {
+test('timeout reports the step it cancelled, and codependent the step that exited', () => {
   const late = tree({ main: timeout(500, serial(a, b, c)) });
   late.end('a', 0, 100);
   late.pass(400);

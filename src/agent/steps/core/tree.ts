@@ -1,6 +1,6 @@
 /**
- * Decides what a tree of steps does next, by Diego's rules. All that it remembers is in `Progress`, so an agent that
- * restarts continues from there.
+ * Decides what a step tree does next, following Diego's rules. All state is in `Progress`, so a restarted agent can
+ * resume.
  */
 import { z } from 'zod';
 import { goDuration } from '../../../base/core/words.ts';
@@ -19,30 +19,33 @@ const outcomeSchema = z.object({
   isFailed: z.boolean(),
   /** Why it failed. Absent for a step that was cancelled. */
   error: z.string().optional(),
-  /** The error of a transfer with its cause first, because a narrow list cuts the end. */
+  /** A transfer error with the cause first, because narrow tables truncate the end. */
   brief: z.string().optional(),
   /** The exit status of the process that failed. */
   status: z.number().optional(),
-  /** The name of the step with that status. Otherwise that of one which took too long, or ended its neighbours. */
+  /**
+   * The name of the step that returned `status`, or else of the step that timed out or caused its siblings to be
+   * cancelled.
+   */
   step: z.string().optional(),
 });
 export type Outcome = z.infer<typeof outcomeSchema>;
 
-/** By the number of each step that has begun. A parent has a lower number than its children. */
+/** The state of each started step, by step number. A parent has a lower number than its children. */
 export const progressSchema = z.record(
   z.string(),
   z.object({ startedAt: z.number(), cancelledAt: z.number().optional(), outcome: outcomeSchema.optional() }),
 );
 export type Progress = z.infer<typeof progressSchema>;
 
-/** A step that has begun and not ended. */
+/** A step that has started but not finished. */
 export interface OpenStep {
   readonly number: number;
   readonly step: Leaf;
   /** `set-up step 2 (run pip)`. */
   readonly name: string;
   readonly isSetup: boolean;
-  /** The signal that it must have got by now. */
+  /** The signal that the step should have received by now. */
   readonly signal?: 'TERM' | 'KILL';
 }
 
@@ -53,16 +56,16 @@ export interface Line {
 }
 
 export interface Next {
-  /** Store it before you act on the rest. */
+  /** Persist this before acting on the other fields. */
   readonly progress: Progress;
   readonly open: readonly OpenStep[];
   /** New lines for the log. */
   readonly lines: readonly Line[];
-  /** The set-up has ended, and the last steps of `main` have begun. So the health checks may begin. */
+  /** True once setup has finished and the last steps of `main` have started, so health checks can begin. */
   readonly isReady: boolean;
-  /** Present when nothing is left to do. Without `main`, the container's own command follows a success. */
+  /** Set once the tree has finished. Without `main`, the container's own command runs after a success. */
   readonly outcome: Outcome | undefined;
-  /** When to ask again, although no step has ended. */
+  /** When to reevaluate even if no step has finished. */
   readonly dueAt: number | undefined;
 }
 
@@ -105,7 +108,7 @@ export function nextSteps(work: WithSteps, progress: Progress, now: number, grac
   return { progress: walk.progress, open: walk.open, lines: walk.lines, isReady, outcome, dueAt };
 }
 
-/** Notes the end of a step. A step that fails after it was cancelled has no error of its own. */
+/** Records a step's outcome. A cancelled step reports no error of its own. */
 export function stepEnded(progress: Progress, { number, name }: OpenStep, outcome: Outcome): Progress {
   const record = progress[number];
   if (record === undefined || record.outcome !== undefined) return progress;
@@ -145,7 +148,7 @@ class Walk {
     this.#graceMs = graceMs;
   }
 
-  /** Begins the step if it is due. Undefined: it has not ended. */
+  /** Starts the step if it is due. Returns its outcome, or undefined while it runs. */
   visit(node: Node, isCancelled: boolean): Outcome | undefined {
     const { number, step } = node;
     const known = this.progress[number];
@@ -242,7 +245,7 @@ class Walk {
     isCancelled: boolean,
   ): Outcome | undefined {
     const isLate = !isCancelled && this.#isOver(record.startedAt + timeoutMs);
-    // An end that is already noted counts, also when the agent looks at it late.
+    // A recorded outcome beats the timeout, even if the agent sees it late.
     const isDone = isLate && record.cancelledAt === undefined && this.#wouldEnd(children);
     if (isLate && !isDone) record.cancelledAt ??= this.#now;
     const outcome = this.#serial(children, isCancelled || record.cancelledAt !== undefined);

@@ -1,4 +1,4 @@
-/** Turns what mkdir and tar of busybox say into one sentence with a remedy. */
+/** Turns busybox mkdir and tar errors into one sentence with a suggested fix. */
 import { StepError } from './step-error.ts';
 
 /** @param stranger the user of the step, if it could not write to the directory before */

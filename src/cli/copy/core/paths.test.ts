@@ -9,13 +9,16 @@ test.each([
   ['web:dump-12:00.sql', 'web', 'dump-12:00.sql'],
   ['task:night:/out', 'task:night', '/out'],
   ['task:/out', 'task', '/out'],
-])('%s is in a container', (text, name, path) => {
+])('parses %s as a container path', (text, name, path) => {
   expect(parseRemote(text)).toEqual({ name, path });
 });
 
-test.each(['a.txt', './a:b', '/tmp/a:b', 'dumps/at12:00', '-', 'a.b:c'])('%s is local', (text) => {
-  expect(parseRemote(text)).toBeUndefined();
-});
+test.each(['a.txt', './a:b', '/tmp/a:b', 'dumps/at12:00', '-', 'a.b:c'])(
+  'parses %s as a local path',
+  (text) => {
+    expect(parseRemote(text)).toBeUndefined();
+  },
+);
 
 const side = (typed: string, kind: Side['kind']): Side => ({
   typed,
@@ -44,11 +47,11 @@ test.each([
   ['a', 'file', 'b/', 'file', 'directory b/ does not exist'],
   ['a/', 'file', 'b', 'directory', 'a/ is not a directory'],
   ['a', 'directory', 'b', 'file', 'cannot copy a directory to the file b'],
-] as const)('%s (%s) to %s (%s) is refused', (from, fromKind, to, toKind, message) => {
+] as const)('rejects copying %s (%s) to %s (%s)', (from, fromKind, to, toKind, message) => {
   expect(() => placeCopy(side(from, fromKind), side(to, toKind))).toThrow(message);
 });
 
-test('an owner is one number or two', () => {
+test('parses an owner as UID or UID:GID', () => {
   expect(['33', '999:70', 'www', '1:', '-1'].map(parseOwner)).toEqual([
     { uid: 33, gid: 33 },
     { uid: 999, gid: 70 },

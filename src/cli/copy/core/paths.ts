@@ -1,4 +1,4 @@
-/** Reads the arguments of `skep cp`, and decides where a copy goes. The rules are those of `docker cp`. */
+/** Parses the arguments of `skep cp` and resolves the destination, following the rules of `docker cp`. */
 import { SkepError } from '../../../base/core/errors.ts';
 
 export interface Remote {
@@ -7,37 +7,40 @@ export interface Remote {
   readonly path: string;
 }
 
-/** Undefined: it is a path of this machine. A sidecar needs an absolute path behind it, because a path may have a colon. */
+/**
+ * Returns undefined for a local path. A sidecar name must be followed by an absolute path, because paths may contain
+ * colons.
+ */
 export function parseRemote(text: string): Remote | undefined {
   const [, name, path] = /^(task:[\w-]+(?=:)|[\w-]+(?:\/\d+)?(?::[\w.-]+(?=:\/))?):(.*)$/s.exec(text) ?? [];
   return name === undefined || path === undefined ? undefined : { name, path };
 }
 
-/** The parts of a path, without `.` and empty ones. */
+/** Splits a path into segments, dropping `.` and empty ones. */
 export const partsOf = (path: string): string[] =>
   path.split('/').filter((part) => part !== '' && part !== '.');
 
-/** `dir/.` means what is in the directory. So do `.`, `..` and `/`, which have no name to give to a copy. */
+/** `dir/.` means the directory's contents. So do `.`, `..` and `/`, which have no name to use for the copy. */
 export const meansContents = (typed: string): boolean => /(^|\/)\.\.?\/*$|^\/+$/.test(typed);
 
-/** A path that ends so must be a directory, and a link there is followed. */
+/** Such a path must be a directory, and is followed if it is a symlink. */
 export const meansDirectory = (typed: string): boolean => typed.endsWith('/') || meansContents(typed);
 
 export interface Side {
   readonly typed: string;
-  /** Absolute, and after the link that was followed. */
+  /** The absolute path, after resolving any followed symlink. */
   readonly path: string;
   readonly kind: 'directory' | 'file' | 'missing';
 }
 
 export interface Placement {
-  /** It exists, or the copy fails. */
+  /** Must already exist. */
   readonly directory: string;
-  /** The name of the copy in it. '': the contents of the source go into the directory itself. */
+  /** The copy's name in `directory`. If empty, the source's contents go directly into the directory. */
   readonly name: string;
 }
 
-/** Throws `InvalidRequest` when the two do not fit together. */
+/** Throws `InvalidRequest` if the source and target are incompatible. */
 export function placeCopy(source: Side, target: Side): Placement {
   const refuse = (message: string, hint?: string): never => {
     throw new SkepError('InvalidRequest', message, { hint });

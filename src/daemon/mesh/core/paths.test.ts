@@ -68,7 +68,7 @@ test('a path is broken after three lost probes in a row', () => {
   expect(healths).toEqual([...Array<Health>(6).fill('works'), 'broken', 'works']);
 });
 
-test('a working endpoint stays, and a broken path tries each one in turn', () => {
+test('keeps a working endpoint, and rotates through endpoints on a broken path', () => {
   const facts = { current: 'learnt', given: 'given', sight: sight({ local: ['near'], seenAt: 'seen' }) };
   const tried = (direct: Health) => [0, 1, 2].map((turn) => chooseEndpoint({ ...facts, direct, turn }));
   expect(tried('works')).toEqual(['learnt', 'learnt', 'learnt']);

@@ -1,16 +1,16 @@
 /**
- * Chooses the path to a peer. WireGuard drops a packet that comes from another peer than its source belongs to, so both
- * ends must choose alike. They do so by the same rules from the same facts, and need no leader for it.
+ * Chooses the path to a peer. WireGuard drops packets whose source address belongs to a different peer, so both ends
+ * must choose the same path. They apply the same rules to the same inputs, without a leader.
  */
 import type { PeerView } from '../../../api/mesh/mesh-list.ts';
 import type { CellId } from '../../../model/ids.ts';
 
 export type Health = 'works' | 'broken' | 'unknown';
 
-/** The answers to the probes of one address. */
+/** Probe results for one address. */
 export interface Probed {
   readonly health: Health;
-  /** In a row. */
+  /** Consecutive failures. */
   readonly failures: number;
   readonly roundTripMs?: number | undefined;
 }
@@ -19,7 +19,7 @@ export const unprobed: Probed = { health: 'unknown', failures: 0 };
 
 const failuresMax = 3;
 
-/** @param roundTripMs undefined: no answer */
+/** @param roundTripMs undefined if the probe got no response */
 export function afterProbe(before: Probed, roundTripMs: number | undefined): Probed {
   if (roundTripMs !== undefined) return { health: 'works', failures: 0, roundTripMs };
   const failures = before.failures + 1;
@@ -29,22 +29,22 @@ export function afterProbe(before: Probed, roundTripMs: number | undefined): Pro
 export interface PathFacts {
   /** The relay that is in use. */
   readonly via: CellId | undefined;
-  /** Of the path that is in use. */
+  /** The health of the current path. */
   readonly used: Health;
   readonly direct: Health;
-  /** The other hosts with an endpoint, in the order of the list, each with the direct path from here. */
+  /** The other hosts that have an endpoint, in list order, with the health of the direct path to each. */
   readonly relays: ReadonlyMap<CellId, Health>;
-  /** Undefined: no server answers. */
+  /** The peer's view, as reported by the servers. Undefined if no server responds. */
   readonly sight: PeerView | undefined;
 }
 
-/** The relay to use. Undefined: the direct path. */
+/** Returns the relay to use, or undefined for the direct path. */
 export function chooseRelay({ via, used, direct, relays, sight }: PathFacts): CellId | undefined {
   const isRelayGone = via !== undefined && (relays.get(via) ?? 'broken') === 'broken';
-  // A path that works is left only when the other end leaves it too.
+  // Leave a working relay only if the peer will also switch to the direct path.
   if (via !== undefined && direct === 'works' && sight?.isFresh && sight.reachesYou) return undefined;
   if (used !== 'broken' && !isRelayGone) return via;
-  // Without its agent, the other end stays where it is.
+  // A peer whose agent is down keeps its current relay, so use that one.
   if (sight?.isFresh === false && sight.via !== undefined && relays.get(sight.via) === 'works')
     return sight.via;
   if (direct !== 'broken') return undefined;
@@ -53,16 +53,18 @@ export function chooseRelay({ via, used, direct, relays, sight }: PathFacts): Ce
 
 export interface EndpointFacts {
   readonly direct: Health;
-  /** Where WireGuard sends now. It follows the peer's packets by itself. */
+  /** WireGuard's current endpoint, which it updates automatically from incoming packets. */
   readonly current: string | undefined;
   /** From the peer's record. */
   readonly given: string | undefined;
   readonly sight: PeerView | undefined;
-  /** Grows with time. */
+  /** A time-based counter for rotating through the candidates. */
   readonly turn: number;
 }
 
-/** Where to send for a peer. Two hosts behind NAT meet when each sends to where others see the other one. */
+/**
+ * Chooses a peer's endpoint. Two hosts behind NAT can connect if each sends to the other's publicly observed address.
+ */
 export function chooseEndpoint({ direct, current, given, sight, turn }: EndpointFacts): string | undefined {
   if (direct !== 'broken' && current !== undefined) return current;
   const all = [...new Set([given ?? [], sight?.local ?? [], sight?.seenAt ?? []].flat())];

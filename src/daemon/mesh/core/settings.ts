@@ -48,7 +48,7 @@ interface Settings {
   readonly etcdEndpoints: readonly string[];
 }
 
-/** Settings that do not go with a mesh. */
+/** Finds settings that are incompatible with a mesh. */
 export function meshProblems({ mesh, address, insecure, etcdEndpoints }: Settings) {
   if (mesh === undefined) return [];
   const all = [

@@ -1,18 +1,18 @@
-/** The files that packaging/mesh.sh loads, and what it prints. Every value in them has passed a schema. */
+/** Generates the files that packaging/mesh.sh loads, and parses its output. All values are schema-validated. */
 import { ipv4Range } from '../../../model/ipv4-range.ts';
 import { type MeshHost, meshEndpointSchema, meshInterface, meshMtu } from '../../../model/mesh.ts';
 import { twinAddress } from '../../../model/mesh-range.ts';
 
-/** The place of this host in the mesh. It never changes. */
+/** This host's mesh address and range, which never change. */
 export interface MeshPlace {
   readonly address: string;
   readonly range: string;
 }
 
-/** Hosts ask this TCP port of each other, and the kernel answers with a reset. The router asks the same one. */
+/** The TCP port for liveness probes, which the kernel answers with a reset. The router probes the same port. */
 export const probePort = 7454;
 
-/** Routers forget a quiet connection after 30 s. */
+/** NAT routers drop idle mappings after 30 s. */
 const keepaliveSeconds = 15;
 
 export interface Peer {
@@ -21,7 +21,7 @@ export interface Peer {
   readonly endpoint?: string | undefined;
 }
 
-/** The sources that a peer may use, which are also what is sent to it. */
+/** Returns a peer's AllowedIPs, which are both its permitted sources and the destinations routed to it. */
 export function allowedOf({ host, via }: Peer, all: readonly Peer[]): string[] {
   const relayed = all.filter((one) => one.via === host.name).map((one) => one.host.address);
   const own = via === undefined ? [host.address] : [];
@@ -40,13 +40,13 @@ export function peersText(port: number, peers: readonly Peer[]): string {
   return `${[`ListenPort = ${port}`, ...lines].join('\n')}\n`;
 }
 
-/** Each address has its own half of the range, so a probe of a twin also comes from a twin. */
+/** Main and twin addresses use separate halves of the range, so a probe to a twin address also comes from one. */
 export function interfaceText({ address, range }: MeshPlace, tcpPorts: readonly number[]): string {
   const bits = ipv4Range(range).bits + 1;
   return `${address}/${bits} ${twinAddress(range, address)}/${bits} ${range} ${meshMtu} ${tcpPorts.join(',')}\n`;
 }
 
-/** A table of its own, because a host without services has no other. */
+/** Uses a separate table, because the main one exists only with service networking. */
 export function rulesText(range: string): string {
   const inside = `{ "${meshInterface}", "lo" }`;
   return `table ip skep-mesh

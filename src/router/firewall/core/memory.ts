@@ -1,21 +1,21 @@
-/** What a host remembers for its firewall, so that it needs no server to let the others in. */
+/** Saved firewall state, which lets a host admit its peers without contacting a server. */
 import { z } from 'zod';
 import { type PeerList, peerSchema } from '../../../api/hosts/peer-routes.ts';
 
-/** `epoch` is that of the last list that had it. */
+/** `epoch` comes from the last list that included the peer. */
 const knownPeerSchema = peerSchema.extend({ epoch: z.number() });
 type KnownPeer = z.infer<typeof knownPeerSchema>;
 
 export const memorySchema = z.object({
-  /** Absent: no server has named them yet. */
+  /** Undefined until a server has listed them. */
   peers: z.array(knownPeerSchema).optional(),
   routePorts: z.array(z.number().int().min(1).max(65_535)),
 });
 export type FirewallMemory = Readonly<z.infer<typeof memorySchema>>;
 
 /**
- * Servers do not know the address of a cell that is away, so it keeps its last one. A restored store does not know the
- * hosts that joined after its backup, so they stay too. Otherwise neither could return.
+ * Keeps the last address of an offline cell, which the servers do not know. Also keeps hosts that joined after a
+ * restored store's backup. Otherwise neither could reconnect.
  */
 export function nextPeers(
   before: readonly KnownPeer[],

@@ -1,4 +1,4 @@
-/** The sections of HAProxy's configuration that belong to one route: who gets in, and how a request is passed on. */
+/** Generates a route's HAProxy sections: access control and request forwarding. */
 import { anyHost, barePath, type RouteSpec, routeName } from '../../../model/route.ts';
 import { type CertificateFiles, isSecured } from './haproxy-certificates.ts';
 import { headerLimit, silenceRules } from './haproxy-limits.ts';
@@ -12,7 +12,7 @@ import { type Line, page, quoted, section } from './haproxy-text.ts';
 import { addressAcl, trustRules } from './haproxy-trust.ts';
 import { unansweredRules } from './haproxy-unanswered.ts';
 
-/** Each target has a cookie of its own, so the cookie also keeps a client with the target. */
+/** Each target has its own cookie, so stickiness also pins a client to its target. */
 export function cookieName({ backend }: Target): string {
   let hash = 0x811c9dc5;
   for (const sign of backend) hash = Math.imul(hash ^ sign.charCodeAt(0), 0x01000193);
@@ -32,7 +32,9 @@ export function sharedSections(route: RouteSpec): Line[] {
   ];
 }
 
-/** For a route that leads nowhere. Its requests must not go to a route with a shorter path. */
+/**
+ * The backend for a route with no usable target, so its requests do not fall through to a route with a shorter path.
+ */
 export const closedSection = (route: RouteSpec, why: string): string =>
   section(
     `backend ${routeId(route)}:closed`,
@@ -84,7 +86,7 @@ function tcpRules(route: RouteSpec): Line[] {
   ];
 }
 
-/** The password is last: nobody shall send it without TLS, or guess faster than the limit. */
+/** The password check comes last, so clients are not prompted without TLS and guesses are rate-limited. */
 function guards(route: RouteSpec, certificates: CertificateFiles): Line[] {
   const { allowFrom, rateLimit, https, host = anyHost } = route;
   const id = routeId(route);
@@ -108,7 +110,7 @@ function redirecting({ redirect }: RouteSpec): Line {
   return `${rule} code ${permanent ? 308 : 307}`;
 }
 
-/** HAProxy cannot count a body while it passes. So a body must say its length. */
+/** HAProxy cannot measure a streaming body, so Content-Length is required. */
 function bodyLimit({ maxBodyBytes: most }: RouteSpec): Line[] {
   if (most === undefined) return [];
   return [
@@ -165,7 +167,7 @@ function cookie(target: Target): Line[] {
   return [
     `cookie ${name} insert indirect nocache httponly dynamic attr SameSite=Lax`,
     `dynamic-cookie-key ${name}`,
-    // A client who has waited must not stay with the address of the service, which leads to any instance.
+    // Do not pin a client to the fallback service address, which can reach any instance.
     `http-after-response replace-header set-cookie '^${name}=${serviceServer}(.*)' '${name}=none\\1'`,
   ];
 }

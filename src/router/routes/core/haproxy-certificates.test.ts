@@ -6,7 +6,7 @@ const having = (...all: ReturnType<typeof held>[]) => certificatesFor(['a', 'b',
 const lines = (...pair: Parameters<typeof certificateCommands>) =>
   certificateCommands(...pair)?.map(({ line }) => line.replace('lists/x.', ''));
 
-test('only what differs is sent, and a name redirects only while it has a certificate', () => {
+test('sends only the differences, and redirects a host only while it has a certificate', () => {
   expect(lines(having(held('a')), having(held('a')))).toEqual([]);
   expect(lines(having(held('b', '2'), held('c')), having(held('a'), held('b')))).toEqual([
     'add acl stamps changing',
@@ -28,13 +28,13 @@ test('only what differs is sent, and a name redirects only while it has a certif
   ]);
 });
 
-test('a change that was cut short needs a reload, and so do other hosts', () => {
+test("requires a reload after an interrupted change, or when a certificate's hosts change", () => {
   const has = having(held('a'));
   expect(lines(has, { ...has, stamps: [...has.stamps, 'changing'] })).toBeUndefined();
   expect(lines(having(held('a', '1', ['a', 'b'])), has)).toBeUndefined();
 });
 
-test('a complaint or a silence is no empty list', () => {
+test('does not mistake an error or empty response for an empty ACL', () => {
   expect(['\n', '0x55f0 a\n0x55f1 b\n\n', '', 'Unknown ACL identifier.\n\n'].map(readAcl)).toEqual([
     [],
     ['a', 'b'],

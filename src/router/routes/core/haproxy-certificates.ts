@@ -1,12 +1,12 @@
 /**
- * Certificates come and go while HAProxy runs. So no line of the configuration depends on them: it names three files. The
- * agent writes these for the next start, and then makes the same change in the running worker.
+ * Certificates change while HAProxy runs, so the config only references three files. The agent writes them for the next
+ * start, then applies the same change to the running worker.
  */
 import type { Line } from './haproxy-text.ts';
 
 /** A certificate that is on this host. */
 export interface HeldCertificate {
-  /** From the directory of the configuration. */
+  /** Relative to the config directory. */
   readonly file: string;
   readonly serial: string;
   readonly hosts: readonly string[];
@@ -17,7 +17,7 @@ export interface CertificateFiles {
   readonly list: string;
   /** An ACL of the hosts of routes that have a certificate. */
   readonly secured: string;
-  /** An ACL that no rule uses. A worker tells by it which certificates it has, also to the next agent. */
+  /** An ACL that no rule uses. It records which certificates a worker has loaded, even across agent restarts. */
   readonly stamps: string;
 }
 
@@ -51,8 +51,9 @@ function readStamp(stamp: string): HeldCertificate {
 }
 
 /**
- * @param hosts of all routes. They name the files, so the last configuration keeps its certificates until the next is in force
- * @param hasTls whether HAProxy has the port for HTTPS
+ * @param hosts the hostnames of all routes. File names derive from them, so the old config keeps its certificates until
+ * the new one is active
+ * @param hasTls whether HAProxy has the HTTPS port
  */
 export function certificatesFor(
   hosts: readonly string[],
@@ -70,7 +71,7 @@ export function certificatesFor(
   };
 }
 
-/** In the order of writing. After a cut between two of them, HAProxy has at least what the stamps say. */
+/** Returns the files in write order. If writing is interrupted, HAProxy still has at least what the stamps list. */
 export const certificateTexts = ({
   files,
   held,
@@ -82,7 +83,7 @@ export const certificateTexts = ({
   [files.stamps, stamps],
 ];
 
-/** A condition: the host name that the sample gives has a certificate here. */
+/** Builds a condition that is true if the sampled hostname has a certificate on this host. */
 export const isSecured = (sample: string, { secured }: CertificateFiles): string =>
   `{ ${sample} -m str -f ${secured} }`;
 
@@ -92,7 +93,7 @@ export const certificateAcls = ({ secured, stamps }: CertificateFiles): Line[] =
   `acl stamps str(-) -m str -f ${stamps}`,
 ];
 
-/** Reads the answer to `show acl FILE`. Undefined: it is no such list. */
+/** Parses the response to `show acl FILE`. Returns undefined if it is not an ACL listing. */
 export function readAcl(said: string): string[] | undefined {
   const patterns = said
     .split('\n')
@@ -101,7 +102,7 @@ export function readAcl(said: string): string[] | undefined {
   return said !== '' && patterns.every((one) => one !== undefined) ? patterns : undefined;
 }
 
-/** Stands among the stamps during a change. If it is still there later, nobody knows what the worker has. */
+/** Added to the stamps during a change. If it is left behind, the worker's state is unknown. */
 const changing = 'changing';
 
 const acl = (verb: 'add' | 'del', file: string, pattern: string): Command => ({
@@ -131,8 +132,8 @@ function without(all: readonly string[], others: readonly string[]): string[] {
 }
 
 /**
- * What gives a worker the wanted certificates. No client is sent to HTTPS while its certificate is missing.
- * Undefined: only a reload can do it.
+ * Returns the commands that update a worker's certificates, or undefined if a reload is needed. Their order ensures
+ * that no client is redirected to HTTPS without a certificate.
  */
 export function certificateCommands(wanted: Certificates, has: CertificateLines): Command[] | undefined {
   if (has.stamps.includes(changing)) return undefined;
@@ -158,7 +159,7 @@ export function certificateCommands(wanted: Certificates, has: CertificateLines)
     : [acl('add', stamps, changing), ...commands, acl('del', stamps, changing)];
 }
 
-/** An empty line would end the payload, and HAProxy would take the rest for commands. */
+/** Strips empty lines, which would end the payload and make HAProxy run the rest as commands. */
 export const withPayload = (line: string, text: string): string =>
   `${line} <<\n${text
     .split(/\r?\n/)

@@ -26,7 +26,7 @@ function counter(): (workers: Workers) => unknown {
     })[0];
 }
 
-test('the targets of a route add up, and what HAProxy counted before the agent does not', () => {
+test("sums a route's targets, excluding counts from before the agent started", () => {
   const count = counter();
   expect(count({ 1: { blue: [900, 9], green: [5, 0] } })).toMatchObject({ requests: 0, errors: 0 });
   expect(count({ 1: { blue: [909, 10, 10], green: [6, 1, 110] } })).toEqual({
@@ -37,7 +37,7 @@ test('the targets of a route add up, and what HAProxy counted before the agent d
   });
 });
 
-test('a reload, a worker that misses a reading, and cleared counters count each request once', () => {
+test('counts each request once across reloads, missed readings and counter resets', () => {
   const count = counter();
   count({ 1: { blue: [900, 9] } });
   expect(count({ 2: { blue: [3, 1] } })).toMatchObject({ requests: 3, errors: 1 });

@@ -3,7 +3,7 @@ import { routeName } from '../../../model/route.ts';
 import type { Target } from './haproxy-targets.ts';
 import type { Reading } from './haproxy-traffic.ts';
 
-/** What a route has done since the reading before. */
+/** A route's traffic since the previous reading. */
 export interface RouteCount {
   readonly route: string;
   readonly requests: number;
@@ -37,7 +37,7 @@ export class RouteCounter {
         if (row === undefined) continue;
         const old = isFirst ? row : worker.backends.get(backend);
         worker.backends.set(backend, { total: row.total, errors: row.errors });
-        // Counters that fell have begun again at zero.
+        // A counter that decreased was reset to zero.
         const from =
           old !== undefined && old.errors <= row.errors && old.total <= row.total ? old : undefined;
         const requests = row.total - (from?.total ?? 0);

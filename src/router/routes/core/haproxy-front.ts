@@ -1,6 +1,6 @@
 /**
- * HAProxy in front of an old proxy, which keeps the ports 80 and 443. The kernel leads their clients to two other
- * ports. There HAProxy serves the host names of routes, and passes all others on.
+ * Runs HAProxy in front of an existing proxy that keeps ports 80 and 443. The kernel redirects clients to two other
+ * ports, where HAProxy serves the routes' hostnames and forwards everything else.
  */
 import type { EdgeList } from '../../../api/routes/edge-shapes.ts';
 import { frontPorts } from '../../../model/route.ts';
@@ -8,21 +8,23 @@ import { type Line, page, section } from './haproxy-text.ts';
 
 export const oldProxy = { http: 'old-http', https: 'old-https', tls: 'old-tls' } as const;
 
-/** A load balancer names its own address by the PROXY protocol. A connection to that one would come back here. */
+/**
+ * Saves the real destination. The PROXY protocol replaces it with the load balancer's address, which would cause a
+ * loop.
+ */
 export const noteAddress = 'tcp-request connection set-var(sess.asked) dst';
 
 export const restoreAddress = 'tcp-request session set-dst var(sess.asked)';
 
 /**
- * Each connection goes to the address that its client asked for, so the old proxy gets only what it got before.
- *
- * @param source an address of this host that no list of allowed addresses has. The host's own address might be on one,
- * and then every client would get in.
+ * Forwards each connection to its original destination, so the old proxy gets only the traffic it got before.
+ * @param source a local address that is on no allowlist. The host's own address might be, which would let every client
+ * in.
  */
 export function oldProxySections({ front }: EdgeList, source: string): string[] {
   const told = front?.proxyProtocol === true ? ' send-proxy-v2' : '';
   const servers = (port: number, options = ''): Line[] => [
-    // Nobody waits for a proxy that is gone.
+    // Fail fast if the old proxy is gone.
     'retries 2',
     'timeout connect 2s',
     // The old proxy has limits of its own.
@@ -34,7 +36,7 @@ export function oldProxySections({ front }: EdgeList, source: string): string[] 
   const gone = `http-error status 503 ${page('No route matches this hostname and path, and the fallback proxy is not responding.')}`;
   return [
     section(`backend ${oldProxy.http}`, [gone, ...servers(80)]),
-    // For the other paths of a host name that has a route. The connection stays on this host.
+    // Handles the unrouted paths of a routed hostname. The connection stays on this host.
     section(`backend ${oldProxy.https}`, [
       gone,
       ...servers(443, ' ssl verify none sni req.fhdr(host),host_only'),
@@ -43,15 +45,15 @@ export function oldProxySections({ front }: EdgeList, source: string): string[] 
   ];
 }
 
-/** The rest of the table stays. Without it the kernel may stop translating the connections that are open. */
+/** Flushes only the redirect chain. Deleting the table could stop NAT for open connections. */
 export const noFrontRules = `add table inet skep-front
 add chain inet skep-front lead
 flush chain inet skep-front lead
 `;
 
 /**
- * Rules for nft. They come before those of Docker. Programs of the host still reach the old proxy at 127.0.0.1. The mark
- * lets the connection through the host's firewall: see packaging/network.sh.
+ * nftables rules that run before Docker's. Local programs can still reach the old proxy at 127.0.0.1. The mark lets
+ * connections through the host's firewall; see packaging/network.sh.
  */
 export const frontRules = (source: string): string => `table inet skep-front
 delete table inet skep-front

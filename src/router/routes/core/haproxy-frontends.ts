@@ -26,7 +26,7 @@ export interface Entrance {
   readonly open: ReadonlyMap<RouteSpec, readonly Target[]>;
   readonly ports: readonly number[];
   readonly hasIpv6: boolean;
-  /** Where connections to an old proxy come from. */
+  /** The source address for connections to an old proxy. */
   readonly source: string;
   readonly folder: string;
   readonly certificates: CertificateFiles;
@@ -42,7 +42,7 @@ const isHttp = ({ protocol }: RouteSpec): boolean => protocol === 'http';
 export function frontends(entrance: Entrance): string[] {
   const { list, ports, folder, certificates } = entrance;
   const isInFront = ports.includes(frontPorts[80]);
-  // A route for any host would take all sites of the old proxy.
+  // A catch-all route would take over all of the old proxy's sites.
   const web = list.routes.filter((route) => isHttp(route) && !(isInFront && route.host === anyHost));
   const finding = findRoute(web, entrance);
   const weights = web.flatMap((route) => byWeight(route, entrance));
@@ -64,7 +64,7 @@ export function frontends(entrance: Entrance): string[] {
     ...toRelay(scheme),
     ...rules(scheme),
   ];
-  // With strict-sni nobody sees the certificate of another host.
+  // strict-sni avoids presenting another hostname's certificate.
   const tls = ` ssl crt-list ${certificates.list} strict-sni alpn h2,http/1.1`;
   const inner = quoted(`unix@${folder}/https.sock`);
   const onPort = (port: number): Line[] => {
@@ -81,7 +81,7 @@ export function frontends(entrance: Entrance): string[] {
   };
   return [
     ...ports.map((port) => section(`frontend ${frontendName(port)}`, onPort(port))),
-    // HTTPS takes this way when it shares its port with TCP routes.
+    // HTTPS uses this internal hop when it shares its port with TCP routes.
     section('backend to-https', ['mode tcp', `server https ${inner} send-proxy-v2`]),
     section('frontend https', [
       `bind ${inner} user haproxy mode 600 accept-proxy${tls}`,
@@ -99,7 +99,7 @@ export function frontends(entrance: Entrance): string[] {
   ];
 }
 
-/** TCP routes whose TLS ends here take a second way through HAProxy. */
+/** TCP routes that terminate TLS make a second pass through HAProxy. */
 function tlsEnds(entrance: Entrance): string[] {
   const { list, folder, certificates } = entrance;
   const ending = list.routes.filter((route) => !isHttp(route) && route.endsTls === true);
@@ -138,9 +138,9 @@ const alive = '/.well-known/skep/alive';
 const challenges = '/.well-known/acme-challenge/';
 const token = '%[path,field(4,/)]';
 
-/** Instances and an old proxy must still get the challenges for their own certificates. */
+/** Answers health checks and Skep's ACME challenges. Other challenges must still reach instances or the old proxy. */
 function ownAnswers({ list, file }: Entrance): Line[] {
-  // An older server does not name the hosts.
+  // Older servers do not send `acmeHosts`.
   const { acmeThumbprint, acmeHosts = list.routes.filter(needsCertificate).map(({ host = '' }) => host) } =
     list;
   return [
@@ -152,8 +152,8 @@ function ownAnswers({ list, file }: Entrance): Line[] {
 }
 
 /**
- * A browser uses one connection for all names of its certificate. After a 421 it opens another one, which can then lead to
- * the TCP route of that name.
+ * Browsers reuse a connection for all names on its certificate. A 421 makes them open a new one, which can reach that
+ * name's TCP route.
  */
 function misdirected(web: readonly RouteSpec[], entrance: Entrance): Line[] {
   const streams = entrance.list.routes.filter((route) => !isHttp(route) && route.listen === 443);
@@ -168,7 +168,7 @@ function misdirected(web: readonly RouteSpec[], entrance: Entrance): Line[] {
   ];
 }
 
-/** To write an address as text is slow, so HAProxy does it once for each connection, after the PROXY protocol. */
+/** Formatting an address is slow, so do it once per connection, after the PROXY protocol header. */
 const noteClient = 'tcp-request session set-var-fmt(sess.client) %[src]';
 
 /** Some frameworks read `_` in the name of a header as `-`. */
@@ -187,7 +187,7 @@ const forwarded = (scheme: string): Line[] => [
   'http-request add-header X-Forwarded-Host %[req.fhdr(host)]',
 ];
 
-/** The backend that gets what `byWeight` leaves. */
+/** The backend for requests that no `byWeight` rule matches. */
 const lastBackend = (route: RouteSpec, { open }: Entrance): string =>
   open.get(route)?.at(-1)?.backend ?? `${routeId(route)}:closed`;
 
@@ -204,7 +204,7 @@ function byWeight(route: RouteSpec, entrance: Entrance): Line[] {
   ];
 }
 
-/** Actions that set a variable by a host name. The name itself wins over a wildcard, and that over any host. */
+/** Builds actions that set a variable by hostname. An exact name beats a wildcard, which beats the catch-all. */
 function byHost(
   sample: string,
   hosts: ReadonlyMap<string, string>,
@@ -220,7 +220,10 @@ function byHost(
   ];
 }
 
-/** A host leads to a backend at once, or to a site: a key that begins with `/`, which the path completes. */
+/**
+ * Maps each hostname either directly to a backend, or to a site: a key that starts with `/`, to which the path is
+ * appended.
+ */
 function findRoute(routes: readonly RouteSpec[], entrance: Entrance): Line[] {
   const ofHost = Map.groupBy(routes, ({ host = '' }) => host);
   const hosts = new Map<string, string>();
@@ -253,7 +256,7 @@ const streamBackend = (route: RouteSpec, entrance: Entrance): string =>
 
 const serverName = 'req.ssl_sni,lower';
 const inspect = 'tcp-request inspect-delay 5s';
-/** A condition waits for the client's first message. An action alone does not. */
+/** The condition makes HAProxy wait for the TLS ClientHello, which an action alone would not. */
 const afterHello = (action: string): string => `tcp-request content ${action} if { req.ssl_hello_type 1 }`;
 
 /** @param web the HTTP routes that share the port */
@@ -282,7 +285,7 @@ function findInFront(routes: readonly RouteSpec[], web: readonly RouteSpec[], en
   const toHttps = (name: string): string =>
     `${afterHello('set-var(txn.route) str(to-https)')} { ${name} -m str -f ${file([...sites])} } ${isSecured(name, certificates)}`;
   const toStreams = byHost(serverName, streams, entrance).map(afterHello);
-  // The last rule that fits wins, so the wildcards of both kinds come before the names themselves.
+  // The last matching rule wins, so both kinds of wildcard come before exact names.
   const byName = [inspect, toHttps(`${serverName},regsub(^[^.]+,*)`), ...toStreams, toHttps(serverName)];
   return [
     ...(streams.size + sites.size === 0 ? [] : byName),

@@ -1,6 +1,6 @@
 /**
- * gRPC reports an early failure by an answer that ends with its head. The relay speaks HTTP/1.1, where that answer would
- * get an empty body, and the client would wait for trailers. So it crosses the relay as a 204, which has no body.
+ * gRPC reports early failures with a headers-only response. The relay uses HTTP/1.1, which would add an empty body and
+ * leave the client waiting for trailers. Such a response therefore crosses the relay as a 204, which has no body.
  */
 const isOnlyHead =
   "{ res.hdr(grpc-status) -m found } { res.fhdr(content-type) -m reg '^application/grpc($|[+;])' }";

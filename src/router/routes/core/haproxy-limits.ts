@@ -1,16 +1,15 @@
-/** How large the headers of a request or an answer may be, and how long its two sides may be silent. */
+/** Header size limits and inactivity timeouts for requests and responses. */
 import type { RouteSpec } from '../../../model/route.ts';
 import { type Line, page } from './haproxy-text.ts';
 
-/** A cookie of 64 KiB leaves room for the usual other headers. */
+/** Fits a 64 KiB cookie plus typical other headers. */
 const headersMaxBytes = 65 * 1_024;
 const headersMax = 1_000;
 export const headerLimit = `64 KB or ${headersMax} lines`;
 
 /**
- * HAProxy must read headers that are too large before it can say so, so the buffer has more room than the limit. A
- * connection has a buffer only while data waits in it.
- *
+ * The buffer exceeds the header limit, because HAProxy must read oversized headers to report them. A connection holds a
+ * buffer only while it has pending data.
  * @param added the bytes that routes may add to the headers
  */
 export function bufferSizes(added: number): Line[] {
@@ -22,15 +21,15 @@ export function bufferSizes(added: number): Line[] {
   ];
 }
 
-/** For a frontend, before it adds headers. */
+/** Must run in the frontend before any headers are added. */
 export const headerRule = `http-request deny status 431 ${page(`Request headers must not exceed ${headerLimit}.`)} if { req.hdrs,length gt ${headersMaxBytes} }`;
 
 const silenceMs = 60_000;
 export const streamSilenceMs = 3_600_000;
-/** For what never ends by itself. Updates know it by this limit, and do not wait for it. */
+/** The timeout for open-ended streams. Updates recognize such streams by this value and do not wait for them. */
 const endlessSilence = '24h';
 
-/** HAProxy 2.6 has one limit for all clients of a port, so the most patient route counts. */
+/** HAProxy 2.6 has one client timeout per port, so use the longest of any route. */
 export function silenceDefaults(routes: readonly RouteSpec[]): Line[] {
   const own = routes.map(({ protocol, timeoutMs = 0 }) => (protocol === 'http' ? timeoutMs : 0));
   return [
@@ -40,13 +39,13 @@ export function silenceDefaults(routes: readonly RouteSpec[]): Line[] {
   ];
 }
 
-/** For the backend of a route. */
+/** Returns the timeout rules for a route's backend. */
 export function silenceRules({ timeoutMs }: RouteSpec): Line[] {
   if (timeoutMs !== undefined) return [`timeout server ${timeoutMs}`];
   return [
     'acl wants-events req.fhdr(accept) -m sub text/event-stream',
     `http-request set-timeout server ${streamSilenceMs} if wants-events`,
-    // The EventSource of a browser, which connects again by itself.
+    // Matches a browser's EventSource, which reconnects automatically.
     `http-request set-timeout server ${endlessSilence} if wants-events { method GET }`,
     '.if version_atleast(2.9)',
     `http-response set-timeout server ${streamSilenceMs} if { res.hdr(content-type) -m beg text/event-stream } { cur_server_timeout lt ${streamSilenceMs} }`,

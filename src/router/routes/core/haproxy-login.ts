@@ -1,6 +1,6 @@
 /**
- * A login service in front of a route (forward auth). For each request, a Lua action sends a question through HAProxy
- * itself. On that way HAProxy checks the answer and bounds its time and size, so the script reads only whole HTTP.
+ * Forward auth for routes. For each request, a Lua action sends an auth request through HAProxy itself, which validates
+ * the response and limits its time and size. The script therefore only reads well-formed HTTP.
  */
 import { type RouteSpec, routeName } from '../../../model/route.ts';
 import { shortlyShared } from './haproxy-pool.ts';
@@ -8,13 +8,13 @@ import { refuseDotSegments } from './haproxy-rewrite.ts';
 import { routeId, type Target } from './haproxy-targets.ts';
 import { type Line, page, quoted, section } from './haproxy-text.ts';
 
-/** Room in a request for the headers that the login service names. */
+/** Space reserved in a request for headers from the login service. */
 export const loginHeaderBytes = 8_192;
 export const answerMaxBytes = 60_000;
 export const loginMaxMs = 10_000;
 const backendHeader = 'x-skep-login';
 
-/** For each of: a connection, the head of the answer, and its body. */
+/** Applies separately to connecting, the response headers and the response body. */
 const limitMs = ({ timeoutMs = Number.POSITIVE_INFINITY }: RouteSpec): number =>
   Math.min(timeoutMs, loginMaxMs);
 export const loginBackend = (route: RouteSpec): string => `${routeId(route)}:login`;
@@ -43,7 +43,7 @@ export function loginSection(target: Target | undefined): Line {
     `http-error status 502 ${says('returned an invalid response')}`,
     `http-error status 503 ${says('is not responding')}`,
     `http-error status 504 ${says('did not respond in time')}`,
-    // With a `-` in the name, the address counts for the mark of the configuration. So a new one is a reload.
+    // The `-` in the server name includes its address in the config's mark, so a new address triggers a reload.
     `server login-service ${loginAt} ${shortlyShared}`,
   ]);
 }
@@ -71,7 +71,10 @@ export function loginRules(route: RouteSpec): Line[] {
   ];
 }
 
-/** An LRP that believes these headers does so on its open routes too. Its own credentials are still the client's to send. */
+/**
+ * Strips auth headers on an LRP's other routes too, since it trusts them everywhere. Clients can still send
+ * Authorization and Cookie.
+ */
 export function loginHeaderRemovals({ route, guid }: Target, routes: readonly RouteSpec[]): Line[] {
   const named = (one: RouteSpec): string[] =>
     one.forwardAuth?.headers?.map((name) => name.toLowerCase()) ?? [];
@@ -80,7 +83,7 @@ export function loginHeaderRemovals({ route, guid }: Target, routes: readonly Ro
   return [...new Set(believed)].filter((name) => !kept.includes(name)).map(removal);
 }
 
-/** Authelia would believe `X-Original-URL` more than `X-Forwarded-Uri`. */
+/** Drops `X-Original-URL`, which Authelia would prefer over `X-Forwarded-Uri`. */
 export const loginScript = (folder: string): string => `local function set(words)
   local all = {}
   for word in words:gmatch('%S+') do all[word] = true end

@@ -1,4 +1,4 @@
-/** How HAProxy checks the password of a route, for all hashes that htpasswd makes. */
+/** Basic authentication for routes, supporting all of htpasswd's hash formats. */
 import { hashKindOf } from '../../../model/password-hash.ts';
 import { type RouteSpec, routeName } from '../../../model/route.ts';
 import { routeId } from './haproxy-targets.ts';
@@ -13,7 +13,7 @@ const isSlow = (users: Users): boolean => ofKind(users, 'bcrypt', 'apr1').length
 
 export const needsApr1 = ({ users = [] }: RouteSpec): boolean => ofKind(users, 'apr1').length > 0;
 
-/** A reload empties the tables, so a changed password counts at once. */
+/** A reload clears the stick tables, so a password change takes effect immediately. */
 export function passwordSections(route: RouteSpec): Line[] {
   const { users } = route;
   if (users === undefined) return [];
@@ -65,7 +65,7 @@ export function passwordRules(route: RouteSpec): Line[] {
   ];
 }
 
-/** Apache's variant of MD5-crypt. htpasswd makes it unless told otherwise, and crypt(3) does not know it. */
+/** Apache's MD5-crypt variant, which is htpasswd's default but is not supported by crypt(3). */
 export const apr1Script = `core.register_fetches('apr1', function(txn, salt)
   local key = txn.sf:http_auth_pass()
   if #key > 256 then return '' end

@@ -1,11 +1,11 @@
 /**
- * How HAProxy chooses among the routes of one host. It goes by what a path means, so `//admin`, `/x/../admin` and
- * `/%61dmin` all belong to the route for `/admin`. The instance gets the bytes that were sent.
+ * Selects among one hostname's routes by normalized path, so `//admin`, `/x/../admin` and `/%61dmin` all match
+ * `/admin`. The instance receives the original bytes.
  */
 import { barePath } from '../../../model/route.ts';
 import { type Line, page, quoted } from './haproxy-text.ts';
 
-/** A route that not everybody may visit, among the routes of a site. */
+/** An access-restricted route within a site. */
 export interface GuardedPath {
   readonly site: string;
   readonly path: string;
@@ -18,7 +18,7 @@ export interface GuardedPath {
  */
 const decodable = "regsub('%([0-9a-f]{2})','?\\1',gi),regsub(%,'#',g),regsub('[?]',%,g)";
 
-/** Some applications also take `/admin%2Fx`, `/admin\x` and `/admin;a/x` for `/admin/x`. */
+/** Some applications also treat `/admin%2Fx`, `/admin\x` and `/admin;a/x` as `/admin/x`. */
 const loosely = "url_dec,regsub('(;[^/]*|/|\\x5c)+',/,g)";
 
 const steps = [
@@ -31,8 +31,7 @@ const refuse = `http-request deny status 400 ${page('The request path is ambiguo
 
 /**
  * Replaces the site in `txn.route` with a backend.
- *
- * @param map the file that leads from a site and a path to the backend
+ * @param map the file that maps a site and path to a backend
  */
 export function byPath(map: string, guarded: readonly GuardedPath[]): Line[] {
   const routeOf = (path: string): string => `var(req.site),concat(,${path},/?),map_beg(${map},no-route)`;
@@ -43,7 +42,7 @@ export function byPath(map: string, guarded: readonly GuardedPath[]): Line[] {
     'acl untidy var(req.sent) -m found',
     'http-request set-var(req.site) var(txn.route) if site',
     'http-request set-var(req.bytes) path if site',
-    // HAProxy can tidy only the request itself. So the request holds the copy for a moment, without the query.
+    // HAProxy can only normalize the request itself, so temporarily replace its path with a copy that has no query.
     "http-request set-var(req.sent) pathq if site { path_sub % // /. '/\\' }",
     `http-request set-pathq ${quoted(`%[path,${decodable}]`)} if untidy`,
     `http-request set-var(req.whole) ${quoted(`path,url_dec,regsub('[;\\x5c]',/,g)`)} if untidy guarded`,
@@ -55,7 +54,7 @@ export function byPath(map: string, guarded: readonly GuardedPath[]): Line[] {
     `http-request set-var(req.loose) ${quoted(`var(req.path),${loosely}`)} if guarded`,
     `${refuse} guarded { var(req.loose),concat(/) -m sub /../ /./ }`,
     `${refuse} guarded ${leadsElsewhere('req.loose')}`,
-    // Programs differ in how they read these: some leave `..` alone, and some take `//a/b` for the path `/b` of host `a`.
+    // Applications disagree on these paths: some do not resolve `..`, and some read `//a/b` as path `/b` on host `a`.
     'acl doubtful var(txn.tidy) -m found',
     'acl doubtful var(req.whole),concat(/) -m sub /../',
     'acl doubtful var(req.whole) -m beg //',
@@ -63,12 +62,12 @@ export function byPath(map: string, guarded: readonly GuardedPath[]): Line[] {
   ];
 }
 
-/** Whichever way a path is read, it can lead to a route only if it holds the route's last segment. */
+/** However a path is interpreted, it can only match a route if it contains the route's last segment. */
 function passesBy({ site, path, backend }: GuardedPath): string {
   // After a decoded `?`, url_dec turns `+` into a space.
   const segment = barePath(path).replace(/^.*(\/[^+]*).*/, '$1') || '/';
   return `{ var(req.site) -m str ${site} } { var(req.whole) -m sub ${segment} } !{ var(txn.route) -m str -- ${backend} }`;
 }
 
-/** For a route that changes the path. If the client has spelled the route's own part in another way, that is tidied first. */
+/** For routes that rewrite the path: normalizes it first if the client spelled the route's prefix differently. */
 export const tidyPath = 'http-request set-path %[var(txn.tidy)] if { var(txn.tidy) -m found }';

@@ -1,9 +1,9 @@
 /**
- * The kernel chooses an instance once for each connection. So requests share a connection only within the same half
- * second. Then a new instance gets its share at once, and one that leaves gets no more requests.
+ * The kernel picks an instance once per connection, so connections are only reused within the same half second. New
+ * instances then get traffic right away, and removed ones stop getting it.
  */
 
-/** For the section `global`. Older versions keep connections apart by the name for TLS, also without TLS. */
+/** Goes in the `global` section. Older versions key connection pools by SNI, even without TLS. */
 export const poolKeyword: readonly string[] = [
   '.if version_atleast(3.0)',
   'setenv SKEP_POOL pool-conn-name',
@@ -12,5 +12,5 @@ export const poolKeyword: readonly string[] = [
   '.endif',
 ];
 
-/** For the end of each line `server`, because HAProxy 3.0.11 loses it on the way from `default-server`. */
+/** Appended to each `server` line, because HAProxy 3.0.11 does not inherit it from `default-server`. */
 export const shortlyShared = '"$SKEP_POOL" date(0,ms),div(500)';

@@ -1,13 +1,11 @@
 /**
- * Keeps clients from sending a write twice.
- *
- * When an instance closes without an answer, HAProxy says 502 only to the first request of a client's connection. For a
- * later one it closes too, or says REFUSED_STREAM over HTTP/2, where every request counts as a later one. Clients take
- * both to mean that nothing has arrived, and send the request again. No option changes that.
- *
- * So such a write takes a second way through HAProxy, on a connection of its own. There it is the first request, and gets
- * a new connection to the instance. Reads keep the short way, where haproxy-unanswered.ts answers for them. That is not
- * enough for a write: it misses an end after `100 Continue`, and a shared connection may close just as the write arrives.
+ * Prevents clients from sending a write twice.
+ * If an instance closes without responding, HAProxy returns 502 only for the first request on a client connection. For
+ * later ones it closes the connection, or sends REFUSED_STREAM over HTTP/2, where no request counts as the first.
+ * Clients then assume that nothing arrived and retry. No option changes this.
+ * Such writes therefore make a second pass through HAProxy as the first request on a new connection, and get a new
+ * connection to the instance. Reads skip the relay and rely on haproxy-unanswered.ts. That is not enough for writes: it
+ * misses a close after `100 Continue`, and a pooled connection may close just as the write arrives.
  */
 import { grpcIntoRelay, grpcOutOfRelay } from './haproxy-grpc.ts';
 import { type Line, quoted, section } from './haproxy-text.ts';
@@ -18,13 +16,13 @@ const relayName = (scheme: Scheme): string => `relayed-${scheme}`;
 
 const isLaterWrite = '!{ method GET HEAD OPTIONS } !{ http_first_req }';
 
-/** These come before all other rules of a frontend, which apply on the second way. */
+/** Must precede a frontend's other rules, which are applied on the second pass. */
 export const toRelay = (scheme: Scheme): Line[] => [
   `http-request allow if ${isLaterWrite}`,
   `use_backend to-${relayName(scheme)} if ${isLaterWrite}`,
 ];
 
-/** @param rules those of the frontend that the request came to */
+/** @param rules the rules of the frontend that received the request */
 export function relaySections(scheme: Scheme, folder: string, rules: readonly Line[]): string[] {
   const name = relayName(scheme);
   const socket = quoted(`unix@${folder}/to-${scheme}.sock`);
@@ -32,7 +30,7 @@ export function relaySections(scheme: Scheme, folder: string, rules: readonly Li
     section(`backend to-${name}`, [
       'option http-server-close',
       'option abortonclose',
-      // The route has the limit that counts.
+      // The route's own timeout applies instead.
       'timeout server 24d',
       grpcOutOfRelay,
       `server relay ${socket} send-proxy-v2`,

@@ -1,6 +1,6 @@
 /**
- * Closes and opens ports in a configuration that an earlier agent wrote. After a reboot somebody else may have one of its
- * ports, and no server may be there to send the routes.
+ * Disables and enables ports in a previous agent's config. After a reboot, another program may have taken one, and no
+ * server may be available to send the routes.
  */
 import type { ProxyConfig } from './haproxy.ts';
 
@@ -15,7 +15,7 @@ export const hasMark = (text: string): boolean => description.test(text);
 
 export const hasClosedPorts = (mark: string): boolean => mark.includes(closedSign);
 
-/** The same routes, of which exactly these ports are closed. */
+/** Returns the same config with exactly these ports disabled. */
 export function withClosedPorts(text: string, ports: readonly number[]): Pick<ProxyConfig, 'text' | 'mark'> {
   const whole = description.exec(text)?.[1] ?? '';
   const mark = ports.length === 0 ? whole : `${whole}${closedSign}-${ports.join('-')}`;

@@ -1,4 +1,4 @@
-/** Reads what a process of HAProxy answers to `show stat`. */
+/** Parses the output of HAProxy's `show stat`. */
 
 export interface StatRow {
   /** The name of a server, or `BACKEND` or `FRONTEND` for the whole section. */
@@ -7,7 +7,7 @@ export interface StatRow {
   readonly at: string;
   readonly isOn: boolean;
   readonly open: number;
-  /** Requests since the process began, without those that HAProxy turned away. */
+  /** Requests since the process started, excluding denied ones. */
   readonly total: number;
   readonly errors: number;
   /** In the last second. */

@@ -1,6 +1,6 @@
 /**
- * Where HAProxy sends requests. Each target of a route is a backend, whose server is the address of the service. Only
- * routes that must tell instances apart have more servers: slots, which get their addresses while HAProxy runs.
+ * Maps each route target to a backend whose server is the service address. Routes that must distinguish instances also
+ * get server slots, whose addresses are set at runtime.
  */
 import { isIpv4 } from '../../../model/ip.ts';
 import { type RouteSpec, routeName } from '../../../model/route.ts';
@@ -15,17 +15,17 @@ export interface Target {
   readonly weight: number;
   /** `ADDRESS:PORT` of the service. */
   readonly at: string;
-  /** The same for the login service of the route. */
+  /** `ADDRESS:PORT` of the route's login service. */
   readonly loginAt?: string;
-  /** The ready ones, by the port of their host: all edge hosts make the same cookie from that. */
+  /** Ready instances, addressed by host port so that all edge hosts derive the same cookie. */
   readonly instances: readonly { readonly index: number; readonly at: string }[];
 }
 
-/** No service has this place in the range, so the kernel refuses connections to it, and requests wait. */
+/** An offset in the range that no service uses. The kernel refuses connections to it, so requests wait. */
 const nobodysPlace = 3;
 export const serviceServer = 'service';
 
-/** Different texts give different names, of characters that HAProxy allows. */
+/** Escapes text into a unique, valid HAProxy name. */
 const asName = (text: string): string =>
   text.replace(/[^A-Za-z0-9.-]/g, (sign) => `_${sign.charCodeAt(0).toString(16)}`);
 
@@ -63,7 +63,10 @@ export function targetsOf(
 const slotsIn = (rows: readonly StatRow[] = []): StatRow[] =>
   rows.filter(({ server }) => server.startsWith('slot'));
 
-/** More slots need a reload. So there are enough to replace all instances at once, and they stay while they suffice. */
+/**
+ * Adding slots requires a reload, so allocate enough to replace all instances at once, and keep the count while it
+ * suffices.
+ */
 export function slotCount({ route, instances }: Target, rows: readonly StatRow[] | undefined): number {
   if (!hasSlots(route)) return 0;
   const slots = slotsIn(rows);
@@ -71,7 +74,9 @@ export function slotCount({ route, instances }: Target, rows: readonly StatRow[]
   return slots.length > needed ? slots.length : 2 * needed + 16;
 }
 
-/** Commands that make the servers of a running backend right. New instances come in before old ones go. */
+/**
+ * Returns the commands that update a running backend's servers. New instances are added before old ones are removed.
+ */
 export function serverCommands(target: Target, rows: readonly StatRow[] = []): string[] {
   const set = (server: string, what: string): string => `set server ${target.backend}/${server} ${what}`;
   const move = (server: string, at: string): string => set(server, `addr ${at.replace(':', ' port ')}`);
@@ -80,7 +85,7 @@ export function serverCommands(target: Target, rows: readonly StatRow[] = []): s
     .map(({ server }) => move(server, target.at));
   const slots = slotsIn(rows);
   const wanted = new Set(target.instances.map(({ at }) => at));
-  // An instance that is ready again gets its old slot. Two slots with one address would have one cookie.
+  // An instance that becomes ready again reuses its slot, since two slots with one address would share a cookie.
   const known = new Map(slots.map((slot) => [slot.at, slot]));
   const free = slots.filter(({ isOn, at }) => !isOn && !wanted.has(at)).sort((a, b) => a.total - b.total);
   for (const at of wanted) {

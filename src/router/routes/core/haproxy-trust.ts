@@ -1,4 +1,4 @@
-/** Routes behind a proxy or a CDN: what these say of the client counts, and what others say does not. */
+/** Handles routes behind a proxy or CDN. Forwarded client details are accepted only from trusted proxies. */
 import { networkRange } from '../../../model/ip.ts';
 import type { RouteSpec } from '../../../model/route.ts';
 import { type Line, page } from './haproxy-text.ts';
@@ -9,16 +9,18 @@ function exactRange(range: string): string {
   return address === undefined ? range : `::ffff:${address}/${96 + Number(bits)}`;
 }
 
-/** One range a line, because a line has at most 64 words. */
+/** One range per line, because HAProxy allows at most 64 words on a line. */
 export const addressAcl = (name: string, ranges: readonly string[]): string[] =>
   ranges.length === 0
     ? [`acl ${name} always_false`]
     : ranges.map((range) => `acl ${name} src ${exactRange(range)}`);
 
-/** Entries of X-Forwarded-For, from its end. Each proxy adds one there, so the first ones may be the client's lies. */
+/**
+ * X-Forwarded-For entries, counted from the end. Each proxy appends one, so earlier ones may be forged by the client.
+ */
 const hops = [1, 2, 3, 4, 5];
 
-/** For a frontend, before it removes these headers. It does not know the route yet. */
+/** Saves the forwarding headers before the frontend removes them, when the route is not yet known. */
 export const noteForwarded = (routes: readonly RouteSpec[]): Line[] =>
   routes.some(({ trustedProxies }) => trustedProxies !== undefined)
     ? [
@@ -30,17 +32,17 @@ export const noteForwarded = (routes: readonly RouteSpec[]): Line[] =>
       ]
     : [];
 
-/** For after the chain was followed: it has ended at a proxy, before its last entry. */
+/** Denies requests whose chain stops at a trusted proxy with entries left unresolved. */
 const unknownVisitorRules = (): Line[] =>
   [...hops, hops.length + 1].map(
     (hop) =>
       `http-request deny status 403 ${page('The proxy did not forward your IP address.')} if trusted { var(req.hops) -m int ge ${hop} } !{ var(req.hop${hop}) -m found }`,
   );
 
-/** From here on `src` is the client, for this request only: the last address that is no trusted proxy. */
+/** Sets `src`, for this request only, to the client: the last address that is not a trusted proxy. */
 export function trustRules({ trustedProxies, allowFrom }: RouteSpec): Line[] {
   if (trustedProxies === undefined) return [];
-  // An entry that is no address ends the chain.
+  // An entry that is not an IP address ends the chain.
   const unbroken = (last: number): string =>
     hops
       .slice(0, last)

@@ -34,7 +34,7 @@ const row = (server: string, more: Partial<StatRow> = {}): StatRow => ({
 });
 const slots = [row('slot0', { at: at(0), isOn: true }), row('slot1'), row('slot2')];
 
-it('takes a new instance in before the old one goes', () => {
+it('adds a new instance before removing the old one', () => {
   expect(serverCommands(target(0), slots)).toEqual([]);
   expect(serverCommands(target(1), slots)).toEqual([
     `set server ${backend}/slot1 addr 10.0.0.1 port 30001`,
@@ -48,13 +48,13 @@ it('asks for more slots only when old and new instances do not fit together', ()
   expect(slotCount(target(1, 2, 3), slots)).toBeGreaterThan(6);
 });
 
-it('lets a visitor pause for as long as the most patient HTTP route allows', () => {
+it('sets the client timeout to the longest HTTP route timeout', () => {
   const tcp = { ...route, protocol: 'tcp' as const, timeoutMs: 900_000 };
   expect(silenceDefaults([{ ...route, timeoutMs: 100 }, tcp])).toContain('timeout client 60000');
   expect(silenceDefaults([route, { ...route, timeoutMs: 300_000 }])).toContain('timeout client 300000');
 });
 
-it('counts on across a reload', () => {
+it('keeps counting across a reload', () => {
   const stats = (more: Partial<StatRow>) => new Map([[backend, [row('BACKEND', more)]]]);
   const before = { at: 0, workers: new Map([[1, stats({ total: 1_000, errors: 7 })]]) };
   const workers = new Map([
@@ -67,7 +67,7 @@ it('counts on across a reload', () => {
   expect(trafficOf([target()], { ...before, at: 2_000 }, before)).toEqual([]);
 });
 
-it('closes the route that HAProxy complains of', () => {
+it('disables the route that causes a config error', () => {
   const list = { routes: [route], certificates: [], proxyFrom: [] };
   const host = {
     certificates: [],

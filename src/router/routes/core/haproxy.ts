@@ -23,15 +23,15 @@ export interface ProxyFacts {
   readonly list: EdgeList;
   readonly targets: readonly Target[];
   readonly certificates: readonly HeldCertificate[];
-  /** Those that no other program has. */
+  /** The ports to listen on, excluding those used by other programs. */
   readonly ports: readonly number[];
-  /** The ids of routes whose settings HAProxy does not take. */
+  /** IDs of the routes whose settings HAProxy rejected. */
   readonly refused: ReadonlySet<string>;
-  /** What runs now. */
+  /** Stats from the running worker, if any. */
   readonly stats: Stats | undefined;
   readonly folder: string;
   readonly hasIpv6: boolean;
-  /** Where connections to an old proxy come from. */
+  /** The source address for connections to an old proxy. */
   readonly source: string;
   /** How long a request waits for an instance. */
   readonly holdMs: number;
@@ -40,11 +40,14 @@ export interface ProxyFacts {
 
 export interface ProxyConfig {
   readonly text: string;
-  /** What the text refers to. All but those of the certificates are named by their content, so a new configuration changes no file of the old one. */
+  /**
+   * Files that the config references. All except the certificate lists are content-addressed, so a new config does not
+   * modify the old one's files.
+   */
   readonly files: ReadonlyMap<string, string>;
-  /** They do not count for the mark. */
+  /** Not included in `mark`. */
   readonly certificates: Certificates;
-  /** Changes when HAProxy must reload. HAProxy tells it as its description. */
+  /** A fingerprint that changes when HAProxy must reload. HAProxy reports it as its description. */
   readonly mark: string;
 }
 
@@ -99,7 +102,7 @@ export function proxyConfig(facts: ProxyFacts): ProxyConfig {
   };
 }
 
-/** What the edge may add to a request whose body has filled the rest of the buffer. */
+/** Bytes to reserve for the edge's additions to a request, since the body may fill the rest of the buffer. */
 const addedBytes = (route: RouteSpec): number =>
   headerBytes(route) +
   (route.forwardAuth?.headers ? loginHeaderBytes : 0) +
@@ -125,38 +128,38 @@ function global({ folder, list }: ProxyFacts, script: string): string {
     // For normalize-uri.
     'expose-experimental-directives',
     'ssl-default-bind-options ssl-min-ver TLSv1.2',
-    // A HAProxy without Lua then refuses only the routes that need the script.
+    // This way, HAProxy without Lua rejects only the routes that need the script.
     '.if feature(LUA)',
     `lua-load-per-thread ${quoted(`${folder}/${script}`)}`,
     '.endif',
   ]);
 }
 
-/** Also the pause between two attempts. */
+/** Also the delay between connection attempts. */
 const connectMs = 500;
 
 const defaults = ({ holdMs, list }: ProxyFacts): string =>
   section('defaults', [
     'mode http',
     'balance roundrobin',
-    // Only a request that has reached no instance is tried again.
+    // Only requests that never reached an instance are retried.
     `retries ${Math.ceil(holdMs / connectMs)}`,
     'option redispatch 1',
     `timeout connect ${connectMs}`,
     ...silenceDefaults(list.routes),
     'timeout http-request 10s',
     'timeout http-keep-alive 60s',
-    // These end connections whose other side has lost power.
+    // Keepalives close connections whose peer has lost power.
     'option tcpka',
     'clitcpka-idle 60s',
     'srvtcpka-idle 2s',
     'srvtcpka-intvl 2s',
     'srvtcpka-cnt 15',
-    // Without the room, connections of the last half second would keep new ones out of the pool.
+    // Without a large pool, connections from the previous half second would crowd out new ones.
     'default-server pool-purge-delay 250ms pool-low-conn 10000',
   ]);
 
-/** The route in whose sections HAProxy has found the fault that it complains of. */
+/** Finds the route whose section contains the line in HAProxy's error message. */
 export function blamedRoute(
   routes: readonly RouteSpec[],
   text: string,
@@ -168,8 +171,8 @@ export function blamedRoute(
 }
 
 /**
- * Rules for nft, which skep-proxy.service loads while HAProxy restarts. A client whose first packet is dropped sends it
- * again, but one who is refused gives up.
+ * nftables rules that skep-proxy.service loads while HAProxy restarts. Clients retry a dropped SYN, but give up on a
+ * refused connection.
  */
 export const pauseRules = (ports: readonly number[]): string => `table inet skep-proxy
 delete table inet skep-proxy

@@ -1,4 +1,4 @@
-/** What the doctor says about the HAProxy of an edge host. */
+/** The doctor's check of HAProxy on an edge host. */
 import { asked, type Check, check, type Found } from '../../../api/status/doctor-shapes.ts';
 import { versionIn } from '../../core/running-program.ts';
 

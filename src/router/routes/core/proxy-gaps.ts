@@ -1,16 +1,19 @@
-/** What HAProxy does not serve on this host: whole for the commands that wait, and in short for the host's presence. */
+/**
+ * Reports what HAProxy is not serving on this host: in full for waiting commands, and summarized for the host's
+ * presence.
+ */
 import { type EdgeGap, edgeGapsMax, notShownYet } from '../../../api/routes/edge-shapes.ts';
 import { hostProblemText } from '../../../api/status/status-text.ts';
 import type { HostProblem } from '../../../model/host-problem.ts';
 
 export interface ProxyFaults {
-  /** Why the newest list is not in force at all. */
+  /** Why the latest list could not be applied at all. */
   readonly failure: string | undefined;
-  /** The names of routes whose settings HAProxy does not take. */
+  /** Names of the routes whose settings HAProxy rejected. */
   readonly refused: readonly string[];
-  /** Who has each port that routes need. */
+  /** Required ports that are taken, mapped to the program using each. */
   readonly ports: ReadonlyMap<number, string>;
-  /** Why certificates are not here, by their names. */
+  /** The error for each missing certificate, by name. */
   readonly certificates: ReadonlyMap<string, string>;
 }
 
@@ -29,7 +32,7 @@ export function proxyProblems({ failure, refused, ports, certificates }: ProxyFa
   ];
 }
 
-/** @param missing the names of the certificates that HAProxy does not show yet */
+/** @param missing the names of the certificates that HAProxy does not serve yet */
 export function gapsOf(
   { failure, refused, ports, certificates }: ProxyFaults,
   missing: readonly string[],

@@ -20,11 +20,11 @@ test.each([
   ['192.0.2.1', undefined, 'it is the gateway address'],
   ['192.0.2.5', undefined, "it is the host's own address on wan"],
   ['192.0.2.15', undefined, 'it is the broadcast address of 192.0.2.0/28'],
-])('the place of %s with interface %s', (address, name, link) => {
+])('selects the link for %s with interface %s', (address, name, link) => {
   expect(linkFor({ address, interface: name }, network)).toEqual(link);
 });
 
-test('the check speaks HTTP only where HAProxy would understand it', () => {
+test('the health check uses HTTP only if port 80 accepts plain HTTP', () => {
   const use = (route: object, ...proxyFrom: string[]) => {
     const routes = [routeSpecSchema.parse({ ...route, targets: [{ guid: 'web', port: 8080 }] })];
     return proxyUseOf({ routes, certificates: [], proxyFrom });

@@ -1,4 +1,4 @@
-/** Where a public address goes on this host, and the settings of keepalived and the kernel for it. */
+/** Selects the interface for a public address, and generates its keepalived config and nftables rules. */
 
 import { z } from 'zod';
 import type { EdgeList } from '../../../api/routes/edge-shapes.ts';
@@ -15,9 +15,9 @@ export interface HostNetwork {
 
 export interface Link {
   readonly interface: string;
-  /** The host's own address there. */
+  /** The host's own address on that interface. */
   readonly via: string;
-  /** The public address is part of that network, so the kernel asks for it with ARP. */
+  /** True if the public address is in the interface's subnet, so it is resolved with ARP. */
   readonly isNeighbour: boolean;
 }
 
@@ -30,7 +30,7 @@ export function linkFor(
 ): Link | string {
   const { address } = wanted;
   if (defaultRoutes.some(({ gateway }) => gateway === address)) return 'it is the gateway address';
-  // keepalived adds it with 32 bits.
+  // Ignore the /32 address that keepalived itself adds.
   const fixed = addresses.filter(({ local, bits }) => local !== address || bits < 32 || local === own);
   const same = fixed.find(({ local }) => local === address);
   if (same !== undefined) return `it is the host's own address on ${same.name}`;
@@ -52,13 +52,13 @@ export function linkFor(
   return { interface: chosen.name, via: chosen.local, isNeighbour: near !== undefined };
 }
 
-/** Not the usual group of VRRP. So routers and other keepaliveds on the network neither hear ours nor disturb it. */
+/** A nonstandard VRRP multicast group, to avoid interference with routers and other keepalived instances. */
 const group = '224.0.0.219';
 
 export const proxyUseSchema = z.object({
   /** Empty without routes: HAProxy does not run then. */
   ports: z.array(z.number()),
-  /** Port 80 speaks plain HTTP with this host itself. */
+  /** True if port 80 accepts plain HTTP from this host. */
   speaksHttp: z.boolean(),
 });
 export type ProxyUse = z.infer<typeof proxyUseSchema>;
@@ -74,7 +74,7 @@ export function proxyUseOf({ routes, proxyFrom }: EdgeList): ProxyUse {
 export const aliveRequest = 'GET /.well-known/skep/alive HTTP/1.0';
 const askAlive = ` && echo ${aliveRequest} >&3 && echo >&3 && grep -q ^HTTP/....200 <&3`;
 
-/** A restart of HAProxy is over before the second check fails. */
+/** Requires two failures, so an HAProxy restart does not trigger a failover. */
 const proxyCheck = ({ speaksHttp }: ProxyUse): string => `vrrp_script proxy {
   script "/bin/bash -c 'exec 2>/dev/null 3<>/dev/tcp/127.0.0.1/80${speaksHttp ? askAlive : ''}'"
   interval 1

@@ -1,22 +1,22 @@
-/** Brings the certificates of a list to the disk of this host. */
+/** Fetches the listed certificates and stores them on this host. */
 import type { EdgeList } from '../../../api/routes/edge-shapes.ts';
 import { messageOf } from '../../../base/core/errors.ts';
 import type { Fetched, ProxyDirectory } from './proxy-directory.ts';
 
-/** So many share one check by HAProxy, and come into force together. */
+/** Certificates per batch. Each batch is validated by one HAProxy check and activated together. */
 const togetherMax = 100;
-/** So many questions go to the servers at once. */
+/** Maximum concurrent requests to the servers. */
 const questionsMax = 10;
 
 interface Fetching {
   readonly folder: Pick<ProxyDirectory, 'has' | 'putCertificates'>;
   /** Returns chain and key as PEM. */
   readonly fetch: (name: string) => Promise<string>;
-  /** Called when new ones are on the disk. */
+  /** Called when new certificates have been written. */
   readonly onNew: () => void;
 }
 
-/** Returns why certificates are not here, by their names. */
+/** Returns the error for each certificate that could not be installed, by name. */
 export async function fetchCertificates(
   listed: EdgeList['certificates'],
   { folder, fetch, onNew }: Fetching,

@@ -1,4 +1,7 @@
-/** The rules that lead clients of an old proxy to HAProxy. Their file tells the next agent and the next boot of them. */
+/**
+ * Manages the rules that redirect an old proxy's clients to HAProxy. A file preserves them across agent restarts and
+ * reboots.
+ */
 
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -15,7 +18,7 @@ export interface FrontOptions {
   readonly signal: AbortSignal;
 }
 
-/** HAProxy must still accept the connections that the rules have led to it last. */
+/** Gives HAProxy time to accept the last redirected connections. */
 const lingerMs = 1_000;
 
 export class Front {
@@ -34,7 +37,7 @@ export class Front {
     return existsSync(this.#path);
   }
 
-  /** Also brings back rules that somebody has flushed. */
+  /** Loads the redirect rules, or restores them after a flush. */
   async lead(source: string): Promise<void> {
     const rules = frontRules(source);
     const isThere = (): Promise<boolean> =>

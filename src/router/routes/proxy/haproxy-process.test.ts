@@ -9,7 +9,7 @@ import { systemClock } from '../../../base/node/system-clock.ts';
 import { runShortProgram } from '../../../base/short-program.ts';
 import { HaproxyProcess, howItEnded } from './haproxy-process.ts';
 
-test('a master that is silent after a reload has not ended', async ({ signal }) => {
+test('waits for a master that is briefly unresponsive after a reload', async ({ signal }) => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-haproxy-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const haproxy = new HaproxyProcess({ folder, unit: undefined, clock: systemClock, signal });
@@ -24,9 +24,7 @@ test('a master that is silent after a reload has not ended', async ({ signal }) 
   expect(await haproxy.pids('master')).toEqual([7]);
 });
 
-test('the master is asked for the figures only while there are several workers, or a new one', async ({
-  signal,
-}) => {
+test('queries the master for stats only if there are several workers or a new one', async ({ signal }) => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-haproxy-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const haproxy = new HaproxyProcess({ folder, unit: undefined, clock: systemClock, signal });
@@ -53,9 +51,7 @@ test('the master is asked for the figures only while there are several workers, 
   expect(await look([9])).toEqual([[9], false]);
 });
 
-test('an old worker that has ended does not count, although the master still lists it', async ({
-  signal,
-}) => {
+test('ignores an exited worker that the master still lists', async ({ signal }) => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-haproxy-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const { pid: ended } = spawnSync('true');
@@ -71,7 +67,7 @@ test.for([
   ['HAProxy version 2.4.22-0ubuntu0.22.04.3', 'HAProxy 2.4.22 is too old'],
   ['HA-Proxy version 2.2.9-2+deb11u6', 'HAProxy 2.2.9 is too old'],
   ['HAProxy version 3.0.11-1', 'complains: unknown keyword'],
-])('%s that refuses a file: %s', async ([version, told], { signal }) => {
+])('when %s rejects a config, reports: %s', async ([version, told], { signal }) => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-haproxy-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const script = `[ "$1" = -v ] && exec echo '${version}'; echo '[ALERT] (1) : unknown keyword' >&2; exit 1`;
@@ -82,7 +78,7 @@ test.for([
   expect(await haproxy.check('any.cfg').then((text) => `complains: ${text}`, String)).toContain(told);
 });
 
-test('a reload that fails is told as that', async ({ signal }) => {
+test('reports a failed reload', async ({ signal }) => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-haproxy-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   let failed = 1;
@@ -102,7 +98,7 @@ test('a reload that fails is told as that', async ({ signal }) => {
 test.for([
   ['kill -KILL $$', 'was killed. This host may be out of memory. To check the kernel log: journalctl -k'],
   ['echo no library >&2; exit 127', 'exited with status 127: no library'],
-])('a check that ends by `%s` says so', async ([script, told], { signal }) => {
+])('explains a config check that ends with `%s`', async ([script, told], { signal }) => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-haproxy-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'haproxy'), `#!/bin/sh\necho '[NOTICE] (1) : version' >&2; ${script}\n`, {
@@ -114,7 +110,7 @@ test.for([
   await expect(haproxy.check('any.cfg')).rejects.toThrow(`the HAProxy configuration check ${told}`);
 });
 
-test('a time limit is named as the cause', async () => {
+test('reports a timeout as the cause', async () => {
   const late = runShortProgram('sleep', ['100'], { deadlineMs: 1 });
   expect(await late.catch(howItEnded)).toMatch(/^timed out after 20 s/);
 });

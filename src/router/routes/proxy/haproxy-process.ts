@@ -1,6 +1,6 @@
 /**
- * HAProxy as a process. systemd has a unit for it. Without systemd the agent starts it, and it outlives the agent.
- * Its sockets are in our directory, so nothing here can reach another HAProxy of the host.
+ * Manages the HAProxy process: as a systemd unit, or else detached so that it outlives the agent. Its sockets are in
+ * Skep's directory, so other HAProxy instances on the host are never affected.
  */
 
 import { existsSync } from 'node:fs';
@@ -11,9 +11,9 @@ import { outputOfFailure, ProgramError, runShortProgram } from '../../../base/sh
 import { readStats, type Stats } from '../core/haproxy-stats.ts';
 
 export interface ProcessOptions {
-  /** For the configuration, the certificates and the sockets. */
+  /** Holds the config, certificates and sockets. */
   readonly folder: string;
-  /** Undefined: there is no systemd. */
+  /** Undefined without systemd. */
   readonly unit: string | undefined;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -22,30 +22,30 @@ export interface ProcessOptions {
 /** The process that takes new connections. */
 export interface Worker {
   readonly pid: number;
-  /** Of its configuration. */
+  /** The fingerprint of the worker's config. */
   readonly mark: string;
 }
 
 const answerMs = 5_000;
 const startMs = 20_000;
 const pollMs = 25;
-/** Most reloads are over before the master is asked whether one has failed. */
+/** Polls between checks for a failed reload. Most reloads finish before the first check. */
 const looksPerFailure = 20;
-/** A line to HAProxy may have 16 KiB. */
+/** HAProxy limits a command line to 16 KiB. */
 const commandsPerLine = 12;
 
 export class HaproxyProcess {
   readonly #options: ProcessOptions;
-  /** The worker that was the only one at the last look. */
+  /** The worker's PID, if there was only one at the last poll. */
   #only: number | undefined;
-  /** When that worker gave its metrics last. */
+  /** When that worker last returned metrics. */
   #answeredAt = 0;
 
   constructor(options: ProcessOptions) {
     this.#options = options;
   }
 
-  /** What HAProxy has against a configuration. Undefined: nothing. Throws when the cause is that HAProxy is too old. */
+  /** Validates a config and returns HAProxy's error, if any. Throws if it fails on an HAProxy that is too old. */
   async check(path: string): Promise<string | undefined> {
     const complaint = await this.#run(['-c', '-f', path]);
     if (complaint === undefined) return undefined;
@@ -56,7 +56,7 @@ export class HaproxyProcess {
     return complaint;
   }
 
-  /** Undefined: HAProxy does not run. */
+  /** Returns undefined if HAProxy is not running. */
   async worker(): Promise<Worker | undefined> {
     const info = await this.#ask('worker', 'show info');
     if (info === undefined) return undefined;
@@ -65,7 +65,7 @@ export class HaproxyProcess {
     return { pid, mark: /^description: (\S+)/im.exec(info)?.[1] ?? '' };
   }
 
-  /** Whether this worker is the only one, and has given its metrics lately. */
+  /** Whether this is the only worker and it has returned metrics recently. */
   hasAnswered(pid: number | undefined, withinMs: number): boolean {
     const isFresh = this.#options.clock.monotonic() - this.#answeredAt < withinMs;
     return isFresh && pid !== undefined && pid === this.#only;
@@ -75,9 +75,9 @@ export class HaproxyProcess {
     return readStats(await this.tell(['show stat']));
   }
 
-  /** By pid, also of the processes that only finish their requests. */
+  /** Returns stats by PID, including old workers that are draining. */
   async allStats(): Promise<Map<number, Stats>> {
-    // While the only worker stays the same, no other one has started. Then the master need not be asked.
+    // If the sole worker is unchanged, no other has started, so there is no need to query the master.
     const only = this.#only;
     const said = only === undefined ? '' : await this.tell(['show info', 'show stat']).catch(() => '');
     const isSame = only !== undefined && pidIn(said) === only;
@@ -91,8 +91,8 @@ export class HaproxyProcess {
   }
 
   /**
-   * One line for each request and connection, also of the processes that only finish theirs. The master has ten places
-   * for questions, and loses one to each that a worker does not answer. So it gets as few as possible.
+   * Returns one line per request or connection, including on draining workers. Avoids the master where possible: it has
+   * ten query slots, and leaks one whenever a worker does not respond.
    */
   async streams(): Promise<string> {
     const workers = await this.allStats();
@@ -101,14 +101,14 @@ export class HaproxyProcess {
       const isBusy = [...stats.values()].flat().some(({ server, open }) => server === 'BACKEND' && open > 0);
       if (stats.size > 0 && !isBusy) continue;
       const own = await this.tell(['show info', 'show sess'], workers.size === 1 ? undefined : pid);
-      // The question itself is on the list. Otherwise this worker has just ended, or HAProxy has reloaded.
+      // The list should include this query itself. If not, the worker just exited or HAProxy reloaded.
       if (pidIn(own) !== pid || !own.includes(' age=')) throw new Error('HAProxy is not responding');
       said += own;
     }
     return said;
   }
 
-  /** @param pid absent: the process that takes new connections */
+  /** @param pid defaults to the current worker */
   async tell(commands: readonly string[], pid?: number): Promise<string> {
     let said = '';
     for (let at = 0; at < commands.length; at += commandsPerLine) {
@@ -125,11 +125,11 @@ export class HaproxyProcess {
       [...text.matchAll(/^(\d+)\s+(\w+)/gm)]
         .filter((found) => found[2] === kind)
         .map(([, pid]) => Number(pid));
-    // After two quick reloads, the master of HAProxy 3.0 may list an old worker for ever, though it has ended.
+    // After two quick reloads, HAProxy 3.0's master may list an exited worker forever.
     return [...listed(current), ...listed(old).filter((pid) => existsSync(`/proc/${pid}`))];
   }
 
-  /** After each start and reload the master executes itself again, and is silent for a moment. Empty: it has ended. */
+  /** Retries, because the master re-executes itself after each start and reload. Returns '' if HAProxy has exited. */
   async #processes(): Promise<string> {
     const { clock, signal } = this.#options;
     const until = clock.monotonic() + startMs;
@@ -146,14 +146,14 @@ export class HaproxyProcess {
     if (unit !== undefined) return await this.#systemctl('start', unit);
     const master = `${join(folder, 'master.sock')},mode,600`;
     const config = join(folder, 'haproxy.cfg');
-    // packaging/skep-proxy.service says why it has -dMglobal.
+    // See packaging/skep-proxy.service for why -dMglobal is needed.
     const complaint = await this.#run(['-W', '-D', '-dMglobal', '-f', config, '-S', master]);
     if (complaint !== undefined) throw new Error(`HAProxy failed to start: ${complaint}`);
   }
 
   /**
-   * Starts or reloads HAProxy, and waits until the configuration with this mark is in force.
-   * @param outdated the pid of a worker that must go, although it may have the mark
+   * Starts or reloads HAProxy, and waits until the config with this mark is active.
+   * @param outdated the PID of a worker to replace even if it has the mark
    */
   async load(mark: string, outdated?: number): Promise<void> {
     const { clock, signal } = this.#options;
@@ -161,7 +161,7 @@ export class HaproxyProcess {
     if ((await this.worker()) === undefined) await this.start();
     if (isRight(await this.worker())) return;
     const failures = failedReloads(await this.#processes());
-    // The master may hang up in place of an answer.
+    // The master may close the connection without responding.
     await this.#ask('master', 'reload').catch(() => undefined);
     const until = clock.monotonic() + startMs;
     for (let looks = 1; !isRight(await this.worker().catch(() => undefined)); looks++) {
@@ -195,7 +195,7 @@ export class HaproxyProcess {
     });
   }
 
-  /** Returns the first complaint. */
+  /** Runs haproxy and returns its first alert, or undefined on success. */
   async #run(args: readonly string[]): Promise<string | undefined> {
     try {
       await this.#execute(args);
@@ -207,7 +207,7 @@ export class HaproxyProcess {
         throw new Error('haproxy is not installed. To install it: apt-get install haproxy', { cause: error });
       const complaint = /^\[ALERT\].*? : (?:config : )?(.*)/m.exec(stderr)?.[1];
       if (complaint !== undefined) return complaint;
-      // It has not run at all.
+      // The process could not be spawned.
       if (typeof code === 'string') throw error;
       throw new Error(
         `${args.includes('-c') ? 'the HAProxy configuration check' : 'the HAProxy start command'} ${howItEnded(error)}`,
@@ -216,7 +216,7 @@ export class HaproxyProcess {
     }
   }
 
-  /** Undefined: nobody listens. */
+  /** Sends a command to a socket. Returns undefined if nothing is listening. */
   #ask(whom: 'master' | 'worker', line: string): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
       let said = '';
@@ -236,7 +236,7 @@ export class HaproxyProcess {
   }
 }
 
-/** For a HAProxy that has failed without an alert. */
+/** Describes an HAProxy failure that printed no alert. */
 export function howItEnded({ code, signal, isLate, stderr }: ProgramError): string {
   if (isLate)
     return `timed out after ${startMs / 1_000} s. This host may be overloaded. To check its load: uptime`;

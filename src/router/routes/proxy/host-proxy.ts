@@ -1,4 +1,6 @@
-/** Keeps HAProxy on this host as the routes and the list of services say. Nothing runs here before the first route. */
+/**
+ * Keeps this host's HAProxy in sync with the routes and the service list. Nothing runs until the first route exists.
+ */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -54,9 +56,9 @@ export interface HostProxyOptions extends ProcessOptions {
 
 const lookMs = 2_000;
 const certificatesLookMs = 10_000;
-/** A host that loses its routes serves on for this time, while its public addresses move. */
+/** A host that loses its routes keeps serving this long, while its public addresses move. */
 const lingerMs = 2_000;
-/** How long the metrics wait for a new list to come into force. */
+/** How long a metrics read waits for a new list to be applied. */
 const settleMs = 3_000;
 const pollMs = 25;
 const stillLoading = 'HAProxy is still loading the routes';
@@ -77,24 +79,24 @@ export class HostProxy implements Edge, ProxyState {
   #list: EdgeList | undefined;
   #takenAt = 0;
   #onTried = (): void => undefined;
-  /** The list of the last pass that has ended. */
+  /** The list used by the last completed pass. */
   #tried: EdgeList | undefined;
-  /** The LRPs of the routes. True: HAProxy knows their instances. */
+  /** The routes' LRPs, mapped to whether HAProxy tracks their individual instances. */
   readonly #guids = new Map<string, boolean>();
   #seen: KnownServices | undefined;
   /** The service addresses that the last pass gave HAProxy. */
   #addresses: string | undefined;
   #isStale = true;
-  /** Of the worker that was right after the last pass. */
+  /** The PID of the worker that was up to date after the last pass. */
   #pid: number | undefined;
-  /** The names of those among these routes that HAProxy refuses, by their ids. */
+  /** The routes in `among` that HAProxy rejected, as a map from ID to name. */
   #refused: { readonly among: EdgeList['routes']; readonly names: ReadonlyMap<string, string> } | undefined;
-  /** Who has each port that routes need. */
+  /** Required ports that are taken, mapped to the program using each. */
   #takenPorts: ReadonlyMap<number, string> = new Map();
   #failure: string | undefined;
-  /** Why certificates are not here, by their names. */
+  /** The error for each missing certificate, by name. */
   #certificateFailures: ReadonlyMap<string, string> = new Map();
-  /** The serials of the certificates that HAProxy shows, by their names. */
+  /** Serials of the certificates that HAProxy serves, by name. */
   #shown: ReadonlyMap<string, string> = new Map();
   #changed = (): void => undefined;
   troubles: readonly HostProblem[] = [];
@@ -149,7 +151,8 @@ export class HostProxy implements Edge, ProxyState {
   async traffic(): Promise<EdgeTraffic> {
     const { clock, signal } = this.#options;
     const [until, before] = [clock.monotonic() + settleMs, this.#tried];
-    // A reload may be near, and the master loses questions in it. Lists that keep coming must not hold the metrics up.
+    // Wait for a pending reload, during which the master drops queries. Wait for one pass only, so frequent updates
+    // cannot starve metrics.
     while (this.#loops !== undefined && this.#tried === before && before !== this.#list)
       if (clock.monotonic() > until || !(await pause(clock, pollMs, signal))) break;
     if (this.#isStarting()) throw new SkepError('Unavailable', this.#failure ?? stillLoading);
@@ -157,7 +160,8 @@ export class HostProxy implements Edge, ProxyState {
       if (!this.#isSeenWell()) this.#loops?.proxy.wake();
     });
     if (rows === undefined) throw new SkepError('Unavailable', this.#failure ?? 'HAProxy is not running');
-    // Metrics go first: the routes that work need them to scale. The troubles of the host tell the rest.
+    // Return any metrics despite a failure, since working routes need them to scale. The failure is reported as a host
+    // problem.
     if (rows.length === 0 && this.#failure !== undefined) throw new SkepError('Unavailable', this.#failure);
     return rows;
   }
@@ -168,7 +172,7 @@ export class HostProxy implements Edge, ProxyState {
     return openRequestsIn(await this.#haproxy.streams(), targetsOf(list.routes, known));
   }
 
-  /** The metrics are read every 2 s. While they come from the right worker, no other question is needed. */
+  /** Metrics are read every 2 s. While the expected worker returns them, no separate health check is needed. */
   #isSeenWell(): boolean {
     return this.#haproxy.hasAnswered(this.#pid, 1.5 * lookMs);
   }
@@ -228,7 +232,7 @@ export class HostProxy implements Edge, ProxyState {
     this.#loops.proxy.wake();
   }
 
-  /** Apart from the routes, so that a slow server does not hold them up. */
+  /** Fetches certificates in a separate loop, so a slow server does not delay routes. */
   async #fetch(): Promise<void> {
     const { certificate, signal } = this.#options;
     const failures = await fetchCertificates(this.#list?.certificates ?? [], {
@@ -242,7 +246,7 @@ export class HostProxy implements Edge, ProxyState {
     if (failure !== undefined) throw new Error(failure);
   }
 
-  /** A reload executes the installed HAProxy, so that one must first accept the configuration. */
+  /** A reload executes the newly installed binary, so check that it accepts the config first. */
   async #scheduleReload(): Promise<void> {
     const complaint = await this.#haproxy.check(join(this.#options.folder, 'haproxy.cfg'));
     if (complaint !== undefined)
@@ -283,16 +287,16 @@ export class HostProxy implements Edge, ProxyState {
     }
     this.#report();
     if (this.behind === undefined) return;
-    // Also after a failure: a broken proxy must not hold up every update.
+    // Advance even after a failure, so a broken proxy does not block every update.
     this.behind = this.#isStale ? known : undefined;
     this.#changed();
   }
 
-  /** No server has spoken yet. The routes of the last agent count, at the ports that are still free. */
+  /** Until a server sends routes, serves the previous agent's routes on the ports that are still free. */
   async #resume(worker: Worker | undefined): Promise<void> {
     if (!this.#folder.hasConfig || (worker !== undefined && !hasClosedPorts(worker.mark))) return;
     const last = await this.#folder.lastConfig();
-    // HAProxy would start from an empty file too, and then listen to nobody.
+    // HAProxy would also start from an empty file, and listen on nothing.
     if (!hasMark(last)) return;
     const taken = await this.#taken(portsIn(last), worker && (await this.#haproxy.stats()));
     if (await this.#hasOtherWorker(worker)) return;
@@ -302,7 +306,7 @@ export class HostProxy implements Edge, ProxyState {
     await this.#haproxy.load(mark);
   }
 
-  /** HAProxy may have started by itself. Then the ports that seemed taken are its own, and the pass begins again. */
+  /** Restarts the pass if HAProxy started in the meantime, since the ports that seemed taken would be its own. */
   async #hasOtherWorker(worker: Worker | undefined): Promise<boolean> {
     const isOther = (await this.#haproxy.worker())?.pid !== worker?.pid;
     if (isOther) this.#wake();
@@ -324,7 +328,7 @@ export class HostProxy implements Edge, ProxyState {
     this.#wake();
   }
 
-  /** False: it must be done again. */
+  /** Returns false if the pass must be repeated. */
   async #apply(list: EdgeList, known: KnownServices, worker: Worker | undefined): Promise<boolean> {
     const { folder, holdMs } = this.#options;
     const targets = targetsOf(list.routes, known);
@@ -348,7 +352,7 @@ export class HostProxy implements Edge, ProxyState {
       await this.#folder.sweep(config, [...list.certificates, ...(this.#list?.certificates ?? [])]);
     this.#refused = { among: list.routes, names: refused };
     this.#shown = shown;
-    // A port that another program has stays closed: it may be that of sshd or of a database.
+    // Keep ports used by other programs closed in the firewall, since they may belong to sshd or a database.
     const needed = list.routes.flatMap(edgePortsOf);
     this.#options.gate?.open(ports.filter((port) => needed.includes(port)));
     return true;
@@ -378,7 +382,10 @@ export class HostProxy implements Edge, ProxyState {
     return true;
   }
 
-  /** Returns the metrics of the worker. Old workers are told too, because requests may wait in them. */
+  /**
+   * Updates server addresses and returns the worker's stats. Old workers are updated too, because they may hold waiting
+   * requests.
+   */
   async #moveServers(targets: readonly Target[], worker: Worker): Promise<Stats> {
     const commands = (stats: Stats): string[] =>
       targets.flatMap((one) => serverCommands(one, stats.get(one.backend)));
@@ -391,10 +398,10 @@ export class HostProxy implements Edge, ProxyState {
     return own;
   }
 
-  /** With one port that it cannot have, HAProxy would serve none. */
+  /** Filters out taken ports, because HAProxy serves nothing if any bind fails. */
   async #freePorts({ routes, front }: EdgeList, stats: Stats | undefined): Promise<number[]> {
     const isOwn = (port: number): boolean => front === undefined || !isWebPort(port);
-    // These stay open until the kernel leads nobody there any more.
+    // Keep these open until the redirect rules are removed.
     const inFront = front !== undefined || this.#front.isOn ? Object.values(frontPorts) : [];
     const needed = new Set([...routes.flatMap(edgePortsOf).filter(isOwn), ...inFront]);
     // Port 80 also tells load balancers that this host is alive.
@@ -406,7 +413,7 @@ export class HostProxy implements Edge, ProxyState {
     return wanted.filter((port) => !taken.has(port));
   }
 
-  /** A route that HAProxy refuses is closed, so that the others can still change. */
+  /** Writes the config, disabling routes that HAProxy rejects so that the others can still be updated. */
   async #write(facts: Omit<ProxyFacts, 'refused'>, worker: Worker | undefined) {
     const { among, names } = this.#refused ?? {};
     const refused = new Map(names?.size && isDeepStrictEqual(among, facts.list.routes) ? names : []);
@@ -417,7 +424,7 @@ export class HostProxy implements Edge, ProxyState {
       const route = blamedRoute(facts.list.routes, config.text, complaint);
       if (route === undefined || refused.has(routeId(route)))
         throw new Error(`HAProxy rejected the new routes: ${complaint.replace(/^.*?\] ?: /, '')}`);
-      // Its words may hold a header or the hash of a password, and every viewer reads troubles.
+      // Only log the error: it may contain a header or password hash, and host problems are visible to all viewers.
       this.#options.log.warn('proxy.route_refused', { route: routeName(route), reason: complaint });
       refused.set(routeId(route), routeName(route));
     }

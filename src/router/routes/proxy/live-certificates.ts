@@ -9,8 +9,7 @@ import type { HaproxyProcess } from './haproxy-process.ts';
 import type { ProxyDirectory } from './proxy-directory.ts';
 
 /**
- * Returns whether anything has changed. Throws why the worker needs a reload in place of that. The files must be on the
- * disk already.
+ * Returns whether anything changed, or throws if the worker needs a reload instead. The files must already be on disk.
  */
 export async function showCertificates(
   wanted: Certificates,

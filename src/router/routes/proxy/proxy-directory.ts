@@ -1,4 +1,7 @@
-/** The files of HAProxy. It can start from them at any moment, also after a loss of power: each is checked and whole. */
+/**
+ * HAProxy's files. They are validated and written atomically, so HAProxy can start from them at any time, even after a
+ * power failure.
+ */
 
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -13,7 +16,7 @@ export const digest = (text: string): string => createHash('sha256').update(text
 
 type Listed = EdgeList['certificates'][number];
 export type Fetched = Listed & { readonly pem: string };
-/** Returns what HAProxy has against a file. */
+/** Validates a config file and returns HAProxy's error, if any. */
 type Check = (path: string) => Promise<string | undefined>;
 
 const fileOf = ({ name }: Listed): string => `certificates/${digest(name)}.pem`;
@@ -22,7 +25,7 @@ const firstLine = ({ serial }: Listed): string => `# ${digest(serial)}`;
 export class ProxyDirectory {
   readonly #folder: string;
   readonly #check: Check;
-  /** The first line of each certificate's file, which stands for its serial number. */
+  /** The first line of each certificate file, which is a hash of its serial number. */
   readonly #serials = new Map<string, string>();
 
   constructor(folder: string, check: Check) {
@@ -43,12 +46,12 @@ export class ProxyDirectory {
     return readFile(join(this.#folder, file), 'utf8');
   }
 
-  /** For a change of `lastConfig` that needs no other file. */
+  /** Saves a modified `lastConfig` that references no new files. */
   async amendConfig(text: string): Promise<void> {
     await this.#put('haproxy.cfg', text);
   }
 
-  /** Returns what HAProxy has against it. Then the old one stays. */
+  /** Writes the config. If HAProxy rejects it, keeps the old one and returns the error. */
   async putConfig(
     { text, files }: ProxyConfig,
     ports: readonly number[],
@@ -59,7 +62,7 @@ export class ProxyDirectory {
     return await this.#put('haproxy.cfg', text, isNew ? this.#check : undefined);
   }
 
-  /** An older certificate counts until the new one is here. */
+  /** Lists the certificates on disk. An old one stays in use until its replacement arrives. */
   async held(listed: readonly Listed[]): Promise<HeldCertificate[]> {
     const all: HeldCertificate[] = [];
     for (const one of listed) {
@@ -73,7 +76,7 @@ export class ProxyDirectory {
     return (await this.#serial(fileOf(one))) === firstLine(one);
   }
 
-  /** Returns why HAProxy refuses some of them, by their names. A bad one holds up no other. */
+  /** Stores the valid certificates, and returns HAProxy's error for each rejected one, by name. */
   async putCertificates(all: readonly Fetched[]): Promise<Map<string, string>> {
     const folder = join(this.#folder, 'certificates');
     const nameOf = (one: Listed): string => basename(fileOf(one));
@@ -89,7 +92,7 @@ export class ProxyDirectory {
     return refused;
   }
 
-  /** One check is enough for good certificates. After a complaint, each half gets its own. */
+  /** Checks all certificates at once, and bisects on failure. */
   async #refusals(all: readonly Listed[]): Promise<Map<string, string>> {
     const [first] = all;
     if (first === undefined) return new Map();
@@ -106,7 +109,7 @@ export class ProxyDirectory {
     ]);
   }
 
-  /** Removes what neither the configuration in force nor these certificates need. */
+  /** Removes the files that neither the active config nor these certificates need. */
   async sweep({ files }: ProxyConfig, listed: readonly Listed[]): Promise<void> {
     const needed = new Set([...files.keys(), ...listed.map(fileOf)]);
     for (const part of ['lists', 'certificates']) {
@@ -134,7 +137,7 @@ export class ProxyDirectory {
 
   async #prepare(folder: string): Promise<void> {
     await mkdir(folder, { recursive: true, mode: 0o700 });
-    // The workers are no root, and connect to a socket here. The data directory is open for the name servers already.
+    // The non-root workers connect to a socket here. The data directory is already traversable for the name servers.
     await chmod(this.#folder, 0o711);
   }
 

@@ -3,7 +3,7 @@ import { isPortInUse } from '../../../base/port-in-use.ts';
 import { outgoingConnection } from '../../../model/host-problem.ts';
 import type { Kernel } from '../../kernel-port.ts';
 
-/** Who has each of the TCP ports that are taken. */
+/** Maps each taken TCP port to whatever is using it. */
 export async function takenPorts(
   ports: readonly number[],
   kernel: Pick<Kernel, 'listeners'>,

@@ -1,4 +1,4 @@
-/** Asks HAProxy for its metrics, and watches for requests that wait. */
+/** Reads HAProxy's metrics, and detects requests that are waiting for an instance. */
 import type { EdgeTraffic } from '../../../api/routes/edge-shapes.ts';
 import { type Clock, pause } from '../../../base/clock.ts';
 import { type RouteCount, RouteCounter } from '../core/haproxy-counts.ts';
@@ -7,7 +7,7 @@ import type { Target } from '../core/haproxy-targets.ts';
 import { type Reading, trafficOf } from '../core/haproxy-traffic.ts';
 import type { HaproxyProcess } from './haproxy-process.ts';
 
-/** A rate over a shorter time would jump. */
+/** Rates over a shorter interval would be too noisy. */
 const leastSpanMs = 1_500;
 const watchMs = 250;
 
@@ -38,9 +38,9 @@ export class TrafficMeter {
     if (!this.#isWatching) void this.#watch();
   }
 
-  /** Undefined: HAProxy does not run. */
+  /** Returns undefined if HAProxy is not running. */
   async read(): Promise<EdgeTraffic | undefined> {
-    // The master hangs up when it reloads.
+    // Retry once, because the master drops connections when it reloads.
     const first = await this.#haproxy.allStats().catch(() => undefined);
     const workers = first !== undefined && first.size > 0 ? first : await this.#haproxy.allStats();
     if (workers.size === 0) return undefined;

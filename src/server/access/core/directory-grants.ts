@@ -1,4 +1,4 @@
-/** Only a cell sees where a link leads. So it gets the granted directories with its work. */
+/** Assignments include directory grants, because only the host can resolve symlinks. */
 import type { AssignmentItem } from '../../../api/cells/assignment-item.ts';
 import type { DirectoryGrants } from '../../../api/volumes/volume-protocol.ts';
 import type { ClusterState } from '../../../store/core/state.ts';

@@ -1,4 +1,4 @@
-/** Whether the grants of an application cover a need, and the refusal when they do not. */
+/** Checks an application's needs against its grants and rejects those not covered. */
 import { grantFlags } from '../../../api/auth/grant-flags.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
@@ -20,7 +20,7 @@ const special: { readonly [K in GrantKind]?: (name: string, grant: string) => bo
     const [from = 0, to = from] = grant.split('-').map(Number);
     return Number(name) >= from && Number(name) <= to;
   },
-  // The options of a volume driver may hold any text as a path.
+  // Reject `..`, because volume driver options can contain arbitrary paths.
   hostFolders: (name, grant) =>
     !grantedPath(name).source.split('/').includes('..') && coversPath(grantedPath(grant), grantedPath(name)),
   images: (name, grant) =>
@@ -35,7 +35,7 @@ export const isGranted = (grants: GrantLists | undefined, { kind, name }: Need):
 
 const namedMax = 8;
 
-/** It repeats only what the caller has sent, so it says nothing about who has such a thing. */
+/** The error only echoes the caller's input, so it reveals nothing about other applications. */
 export function refuseUngranted(
   application: string,
   grants: GrantLists | undefined,

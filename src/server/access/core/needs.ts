@@ -1,4 +1,7 @@
-/** What an application asks for beyond its own things. Each field has a row, and a field without one is refused. */
+/**
+ * Lists what an application needs beyond its own resources. Every field has a rule, and fields without one are
+ * rejected.
+ */
 import type { ApplicationService, ApplicationSpec, ApplicationVolume } from '../../../model/application.ts';
 import { rightsOf } from '../../../model/container-rights.ts';
 import type { DesiredLrpSpec } from '../../../model/desired-lrp.ts';
@@ -9,12 +12,12 @@ import type { ServiceSettings } from '../../../model/service.ts';
 import type { Sidecar } from '../../../model/sidecar.ts';
 import type { Need } from './granted.ts';
 
-/** Who owns a secret or an LRP, and what an image's name means, depends on the cluster. */
+/** Some needs are resolved later, because secret and LRP ownership and image names depend on cluster state. */
 export type Asked =
   | Need
   | { readonly kind: 'lrp' | 'login' | 'secret' | 'file' | 'unknown'; readonly name: string };
 
-/** `own`: whatever its value is, it reaches nothing outside the application. */
+/** `own` marks a field that cannot affect anything outside the application, whatever its value. */
 type Rules<T> = {
   readonly [K in keyof T]-?: 'own' | ((value: NonNullable<T[K]>, whole: T) => readonly Asked[]);
 };
@@ -51,7 +54,7 @@ const settingWords = {
   allowOptions: '',
 };
 
-/** Each field is judged alone, so that `privileged` hides none. Docker's default rights need no grant. */
+/** Checks each field separately, so `privileged` cannot mask others. Docker's default privileges need no grant. */
 const cellRights =
   <K extends keyof Sidecar | 'networkMode'>(field: K) =>
   (
@@ -65,11 +68,11 @@ const cellRights =
           : right(setting === 'allowPrivileged' ? 'privileged' : `${settingWords[setting]}${name}`),
     );
 
-/** Skep and the engine find their containers by these. */
+/** Labels that Skep and the engine use to identify their containers. */
 const foreignLabel = /^(skep|com\.docker|io\.podman)\./i;
 
 const containerRules = {
-  // images.ts checks these, once it is known what the name means.
+  // Checked in images.ts, once the name has been resolved.
   image: 'own',
   pull: 'own',
   action: 'own',
@@ -128,7 +131,7 @@ const ofSidecar = by<Sidecar>({
 const ofPlacement = by<PlacementRules>({
   os: 'own',
   arch: 'own',
-  // A required tag keeps a cell for somebody.
+  // A required tag reserves a cell for specific workloads.
   tags: each((tag: string) => right(`tag=${tag}`)),
   runtime: (name) => right(`runtime=${name}`),
   volumeDrivers: 'own',
@@ -159,7 +162,7 @@ const needsOfLrp = by<DesiredLrpSpec>({
   everyCell: 'own',
   autoscale: 'own',
   watchImage: 'own',
-  // Steps run in the container, also downloads.
+  // Steps, including downloads, run inside the container.
   setup: 'own',
   main: 'own',
   networkMode: cellRights('networkMode'),
@@ -183,7 +186,7 @@ const needsOfLrp = by<DesiredLrpSpec>({
     ),
   ],
   placement: ofPlacement,
-  // It may stop instances of others.
+  // A higher priority can preempt other applications' instances.
   priority: (priority) => (priority > 0 ? right('priority') : []),
   annotation: 'own',
   service: ofSettings,
@@ -231,7 +234,7 @@ function needsOfDriver(driver: NonNullable<ApplicationVolume['driver']>): Asked[
   return [...need('volumeDrivers')(driver.name), ...(bound === undefined ? [] : folder(bound))];
 }
 
-/** @param volumes those that the application has. They adopt nothing any more */
+/** @param volumes the application's existing volumes, which no longer adopt anything */
 export function needsOfSpec(spec: ApplicationSpec, volumes: ReadonlySet<string>): Asked[] {
   const ofVolume = by<ApplicationVolume>({
     name: 'own',
@@ -240,7 +243,7 @@ export function needsOfSpec(spec: ApplicationSpec, volumes: ReadonlySet<string>)
     failover: 'own',
     backup: 'own',
     external: 'own',
-    // Every volume of a file has a Docker name. The usual one needs a grant only if a cell has such a volume.
+    // Every Compose volume has a Docker name. The default name needs a grant only if that volume exists on a cell.
     adopt: (docker, { name }) =>
       docker === `${spec.name}_${name}` || volumes.has(name) ? [] : need('dockerVolumes')(docker),
     fill: 'own',
@@ -254,7 +257,7 @@ export function needsOfSpec(spec: ApplicationSpec, volumes: ReadonlySet<string>)
     failover: 'own',
     routes: each(ofRoute),
     secrets: each(({ kind, name }) => need(kind)(name)),
-    // The files of other applications find them by name.
+    // Other applications can reference middlewares by name.
     middlewares: (all) => Object.keys(all).flatMap((name) => right(`middleware=${name}`)),
     externalNetworks: each(need('networks')),
   })(spec);

@@ -1,4 +1,7 @@
-/** Whose a secret, a route or an event is. A prefix alone says nothing: `shop_db_key` may be of `shop` or of `shop_db`. */
+/**
+ * Determines which application owns a secret, route or event. A prefix is ambiguous: `shop_db_key` could belong to
+ * `shop` or `shop_db`.
+ */
 import type { ClusterEvent } from '../../../model/event.ts';
 import type { ProcessGuid, TaskGuid } from '../../../model/ids.ts';
 import type { RouteSpec } from '../../../model/route.ts';
@@ -7,7 +10,9 @@ import { type SecretId, type SecretUser, secretText, usesOf } from '../../../mod
 import { secretOf } from '../../../store/core/secrets.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 
-/** Its own are those that it has stored, and those named `APPLICATION_…` that it owns or that nobody else claims. */
+/**
+ * An application owns the secrets it stored, and those named `APPLICATION_…` that it has claimed or that are unclaimed.
+ */
 export function ownSecrets(state: ClusterState, application: string): (id: SecretId) => boolean {
   const storedBy = storingApplications(state);
   const isFree = freeSecrets(state, application);
@@ -22,13 +27,13 @@ export function ownSecrets(state: ClusterState, application: string): (id: Secre
 
 function storingApplications({ rehearsals, applications }: ClusterState): Map<string, string> {
   const storedBy = new Map<string, string>();
-  // The copy of `shop_db` stores new values as `shop_db-rehearsal-…`, before any of its LRPs uses them.
+  // Include rehearsals: one for `shop_db` stores new values as `shop_db-rehearsal-…` before any of its LRPs uses them.
   for (const { value } of [...rehearsals.values(), ...applications.values()])
     for (const secret of value.secrets) storedBy.set(secretText(secret), value.name);
   return storedBy;
 }
 
-/** Those without an owner that no other application uses, and whose name fits no longer name than this one. */
+/** Matches unowned secrets that no other application uses and that are not prefixed by a longer application name. */
 export function freeSecrets(state: ClusterState, application: string): (id: SecretId) => boolean {
   const others = workOf(state).filter(
     ({ domain = '' }) => (state.rehearsals.get(domain)?.value.application ?? domain) !== application,
@@ -45,7 +50,7 @@ export function freeSecrets(state: ClusterState, application: string): (id: Secr
     !longer.some((name) => id.name.startsWith(`${name}_`));
 }
 
-/** All that gets secrets. The schedule of a service that is gone has no domain. */
+/** Returns every workload that can use secrets. A removed service's schedule has no domain. */
 function workOf({
   desired,
   tasks,
@@ -67,7 +72,7 @@ export function isOwnLrp(state: ClusterState, application: string, guid: string)
 export const leadsOnlyTo = (state: ClusterState, application: string, { targets }: RouteSpec): boolean =>
   targets.every(({ guid }) => isOwnLrp(state, application, guid));
 
-/** An event names no application. So that of something which is gone belongs to nobody. */
+/** Events do not record their application, so events for deleted resources belong to none. */
 export function isOwnEvent(
   state: ClusterState,
   application: string,

@@ -1,4 +1,4 @@
-/** The names of rights, as needs.ts asks for them. A grant of another name would allow nothing. */
+/** The privilege names that needs.ts requests. Granting any other name would have no effect. */
 import { SkepError } from '../../../base/core/errors.ts';
 import { didYouMean } from '../../../base/core/words.ts';
 import { capabilityNames } from '../../../model/container-options.ts';
@@ -19,7 +19,7 @@ const whole = [
   ...guardedUlimits.map((name) => `ulimit=${name}`),
 ];
 
-/** Any name may follow these. */
+/** Prefixes that accept any value. */
 const open = ['sysctl', 'log-driver', 'apparmor', 'label', 'device', 'runtime', 'tag', 'middleware'].map(
   (word) => `${word}=`,
 );

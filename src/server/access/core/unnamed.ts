@@ -1,4 +1,7 @@
-/** Stored sentences may name others, such as the LRP that took a place. This takes those names out of an answer. */
+/**
+ * Redacts other applications' names from responses. Stored messages may mention them, such as the LRP that preempted an
+ * instance.
+ */
 import { SkepError } from '../../../base/core/errors.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { leadsOnlyTo } from './owners.ts';
@@ -14,7 +17,7 @@ function namesOfOthers(state: ClusterState, application: string): Set<string> {
     if (value.domain !== application) names.add(`${value.domain}/${value.name}`);
   const routes = [...state.edge.routes.values()].map(({ value }) => value);
   for (const { host } of routes) if (host !== undefined) names.add(host);
-  // What it knows anyway.
+  // Keep names that the application's users already know.
   for (const route of routes) if (leadsOnlyTo(state, application, route)) names.delete(route.host ?? '');
   const { hosts = [], reach = [] } = state.grants.get(application)?.value ?? {};
   const services = state.applications.get(application)?.value.services.map(({ name }) => name) ?? [];
@@ -36,7 +39,7 @@ export function withoutOthers<T>(state: ClusterState, application: string, answe
     if (typeof value === 'string') return isProse ? hidden(value) : value;
     if (Array.isArray(value)) return value.map((one) => walk(one, isProse));
     if (typeof value !== 'object' || value === null) return value;
-    // What its users have written themselves stays as it is.
+    // Leave text written by the application's own users unchanged.
     const isTheirs = (field: string): boolean =>
       ['spec', 'desired', 'code', 'kind'].includes(field) || (field === 'message' && 'number' in value);
     return Object.fromEntries(
@@ -49,7 +52,7 @@ export function withoutOthers<T>(state: ClusterState, application: string, answe
   return walk(answer, false) as T;
 }
 
-/** A refusal for want of a right repeats only what was sent. To hide a name in it would show that somebody has it. */
+/** Permission errors only echo the request and are not redacted, since redacting a name would reveal that it exists. */
 export function errorWithoutOthers(state: ClusterState, application: string, error: unknown): unknown {
   if (!(error instanceof SkepError) || error.code === 'Unauthorized' || error.code === 'ResourceNotFound')
     return error;

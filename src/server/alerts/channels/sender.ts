@@ -2,15 +2,15 @@
 import type { AlertMessage } from '../../../api/alerts/alert-message.ts';
 import type { ChannelKind } from '../../../api/alerts/channel-url.ts';
 
-/** Where a message goes. `parseChannelUrl` has accepted it. All but `kind` may be secret. */
+/** A message destination, validated by `parseChannelUrl`. Every field except `kind` may be secret. */
 export interface AlertTarget {
   readonly kind: ChannelKind;
   readonly url: string;
-  /** Of a webhook: `whsec_` and 24 to 64 random bytes in base64. */
+  /** For webhooks: `whsec_` followed by 24 to 64 random bytes in base64. */
   readonly signingKey?: string | undefined;
   readonly to?: readonly string[] | undefined;
   readonly from?: string | undefined;
-  /** A private CA in PEM. It counts beside the public ones. */
+  /** A private CA in PEM format, trusted in addition to the public ones. */
   readonly ca?: string | undefined;
 }
 
@@ -26,7 +26,7 @@ export const sendDeadlineMs = 15_000;
 
 /** Its message is one short line without a token or a password, so it may be stored and shown. */
 export class SendError extends Error {
-  /** How long the receiver wants to be left alone. */
+  /** The retry delay requested by the receiver. */
   readonly retryAfterMs: number | undefined;
 
   constructor(message: string, retryAfterMs?: number) {

@@ -1,4 +1,4 @@
-/** Which channels want an alert, and which mutes hold it back. */
+/** Decides which channels receive an alert, and which mutes suppress it. */
 import { kindOfCode, restoredCode } from '../../../api/status/problem-codes.ts';
 import type { AlertChannel, AlertFacts, Mute } from '../../../model/alert.ts';
 import type { Millis } from '../../../model/ids.ts';
@@ -15,11 +15,11 @@ export function wants(channel: AlertChannel, { code, subject, severity, applicat
 /** The clocks of servers may differ by this much. */
 const skewMs = 600_000;
 
-/** A mute from the future was set by a wrong clock. It could last for years, so it does not count. */
+/** Ignores mutes dated in the future, which come from a wrong clock and could last for years. */
 export const mutesInForce = (mutes: readonly Mute[], now: Millis): Mute[] =>
   mutes.filter(({ at, until }) => at - skewMs <= now && now < until);
 
-/** The mute of an application hides nothing that also concerns another one, or a host. */
+/** Muting an application does not suppress alerts that also affect another application or a host. */
 export function isMuted(
   mutes: readonly Pick<Mute, 'target'>[],
   { code, subject = '', applications }: About,

@@ -37,7 +37,7 @@ const channel = (id: string, more: Partial<AlertChannel> = {}): AlertChannel => 
   ...more,
 });
 
-/** A leader whose channels take everything at once. */
+/** Simulates a leader whose channels accept every message immediately. */
 class Play {
   state = noAlerts;
   history: History | undefined;
@@ -84,7 +84,7 @@ class Play {
 
 const once = ['error web', 'resolved web'];
 
-test('what does not last is not sent, however often it comes', () => {
+test('does not send short incidents, however often they recur', () => {
   const play = new Play();
   for (let n = 0; n < 10; n++) play.for(15, web).for(90);
   expect(play.got['all']).toEqual([]);
@@ -94,14 +94,14 @@ test.each([
   [10, 10],
   [40, 40],
   [300, 55],
-])('what is there for %i s and away for %i s is sent once', (there, away) => {
+])('sends one alert for an incident that flaps, %i s on and %i s off', (there, away) => {
   const play = new Play();
   for (let n = 0; n < 30; n++) play.for(there, web).for(away);
   expect(play.got['all']).toEqual(['error web']);
   expect(play.for(200).got['all']).toEqual(once);
 });
 
-test('a restored store trusts no alert as sent, because its end may have left after the backup', () => {
+test('resends alerts after a restore, since they may have been resolved after the backup', () => {
   const restore = incident('restore', { code: 'store.restored', afterMs: 0, isEvent: true });
   const play = new Play().for(60, web);
   play.history = undefined;
@@ -112,7 +112,7 @@ test('a restored store trusts no alert as sent, because its end may have left af
   ]);
 });
 
-test('what returns after it was resolved is sent again, and then stays open while it flaps', () => {
+test('alerts again when a resolved incident recurs, then stays open while it flaps', () => {
   const play = new Play();
   for (let n = 0; n < 30; n++) play.for(60, web).for(240);
   expect(play.for(900).got['all']).toEqual([...once, ...once]);
@@ -120,7 +120,7 @@ test('what returns after it was resolved is sent again, and then stays open whil
   expect(play.for(30, web).for(70).got['all']).toHaveLength(6);
 });
 
-test('a warning that becomes an error is sent again, and a channel for errors hears only of that', () => {
+test('resends a warning that becomes an error, and sends only the error to an errors-only channel', () => {
   const play = new Play([channel('all'), channel('pager', { severity: 'error' })]);
   play.for(130, weak).for(10, web).for(100, weak);
   expect(play.got).toEqual({ all: ['warning web'], pager: [] });
@@ -129,13 +129,13 @@ test('a warning that becomes an error is sent again, and a channel for errors he
   expect(play.for(900).got).toEqual({ all: ['warning web', ...once], pager: once });
 });
 
-test('what changes between error and warning is sent once', () => {
+test('sends one alert for an incident that alternates between error and warning', () => {
   const play = new Play();
   for (let n = 0; n < 30; n++) play.for(25, web).for(40, weak);
   expect(play.got['all']).toEqual(['error web']);
 });
 
-test('a channel of an application gets its alerts, also one that reaches it later', () => {
+test("an application's channel gets its alerts, including one that spreads to it later", () => {
   const play = new Play([
     channel('shop', { applications: ['shop'] }),
     channel('blog', { applications: ['blog'] }),
@@ -146,13 +146,13 @@ test('a channel of an application gets its alerts, also one that reaches it late
   expect(play.got).toEqual({ shop: ['error h1', 'resolved h1'], blog: ['error h1', 'resolved h1'] });
 });
 
-test('an effect stays silent under its cause and for a minute after it, and is sent if it outlasts that', () => {
+test('suppresses an effect during its cause and for a minute after, then sends it', () => {
   const cause = ['error h1', 'resolved h1'];
   expect(new Play().for(600, host, web).for(50, web).for(100).got['all']).toEqual(cause);
   expect(new Play().for(600, host).for(80, web).got['all']).toEqual(['error h1', 'error web', 'resolved h1']);
 });
 
-test('an alert is not resolved because a cause covers it now', () => {
+test('does not resolve an alert just because another cause now covers it', () => {
   expect(new Play().for(60, web).for(600, host).for(100, web).got['all']).toEqual([
     'error web',
     'error h1',
@@ -162,7 +162,7 @@ test('an alert is not resolved because a cause covers it now', () => {
 
 const lostWith = (...outages: string[]): Observed => ({ ...host, covers: outages, outages });
 
-test('a host that is lost again is sent again if it takes more down, also by a new leader, and only once', () => {
+test("resends a lost host's alert once if it takes more services down, even under a new leader", () => {
   const play = new Play().for(60, lostWith('web')).for(40).for(60, lostWith('web')).for(40);
   expect(play.got['all']).toEqual(['error h1']);
   play.history = undefined;
@@ -172,7 +172,7 @@ test('a host that is lost again is sent again if it takes more down, also by a n
   expect(play.for(300).got['all']).toEqual(['error h1', 'error h1', 'resolved h1']);
 });
 
-test('an alert is not worse for an outage that is short, muted, or in another message', () => {
+test('does not escalate for an outage that is short, muted or already reported', () => {
   const other = { ...lostWith('both'), key: 'h2', title: 'h2' };
   const play = new Play().for(60, lostWith()).for(60, incident('db'), lostWith());
   play.for(15, lostWith('short')).for(60, lostWith('db', 'both'), other).for(60, lostWith('db'));
@@ -183,31 +183,31 @@ test('an alert is not worse for an outage that is short, muted, or in another me
   expect(play.for(60, lostWith('db', 'more')).got['all']?.slice(4)).toEqual(['error h1']);
 });
 
-test('a service that has moved from one lost host to another is down again, and that is sent', () => {
+test('alerts again when a service moves from one lost host to another', () => {
   const other = (...outages: string[]) => ({ ...lostWith(...outages), key: 'h2', title: 'h2' });
   const play = new Play().for(60, lostWith('web'), other()).for(40, lostWith());
   expect(play.for(30, lostWith(), other('web')).got['all']).toEqual(['error h1', 'error h2', 'error h2']);
 });
 
-test('an alert that spreads to another application reaches its channel once, and ends nowhere', () => {
+test('an alert that spreads to another application reaches its channel once, and stays open in both', () => {
   const play = new Play(['shop', 'blog'].map((name) => channel(name, { applications: [name] })));
   play.for(60, lostWith('web')).for(60, { ...lostWith('blog'), applications: ['blog'] });
   expect(play.got).toEqual({ shop: ['error h1', 'error h1'], blog: ['error h1'] });
 });
 
-test('a second outage is over after five minutes, and only a third one after fifteen', () => {
+test('resolves a second outage after five minutes, and a third after fifteen', () => {
   const play = new Play().for(60, web).for(600).for(200, web);
   expect(play.for(305).got['all']).toEqual([...once, ...once]);
   expect(play.for(300).for(60, web).for(890).got['all']).toHaveLength(5);
   expect(play.for(15).got['all']).toHaveLength(6);
 });
 
-test('an event has no end', () => {
+test('sends no resolution for an event', () => {
   const event = incident('web', { isEvent: true, afterMs: 0 });
   expect(new Play().for(600, event).for(600).got['all']).toEqual(['error web']);
 });
 
-test('leaders that last fifteen seconds still send an old incident', () => {
+test('sends an old incident even if the leader changes every fifteen seconds', () => {
   const play = new Play();
   const old = { ...weak, since: play.now };
   for (let term = 0; term < 12; term++) {
@@ -217,7 +217,7 @@ test('leaders that last fifteen seconds still send an old incident', () => {
   expect(play.got['all']).toEqual(['warning web']);
 });
 
-test('a mute hides what begins and ends in it, but not the end of what was sent', () => {
+test('a mute suppresses new alerts, but not the resolution of sent ones', () => {
   const play = new Play().for(30, web);
   play.mutes = [{}];
   expect(play.for(100, web, incident('db')).for(100).got['all']).toEqual(once);
@@ -234,11 +234,11 @@ test.each<[string, Observed, boolean]>([
   ['shop', host, false],
   ['h1', incident('h1:/data', { code: 'disk.full' }), true],
   ['h1', incident('h10', { code: 'cell.lost' }), false],
-])('a mute of %s: case %#', (target, about, expected) => {
+])('matches a mute of %s against an alert: case %#', (target, about, expected) => {
   expect(isMuted([{ target }], about)).toBe(expected);
 });
 
-test('a mute that a clock of the future has set does not count', () => {
+test('ignores a mute dated in the future', () => {
   expect(mutesInForce([{ at: 2e12, until: 2e12 + 1, by: 'ann' }], 1e12)).toEqual([]);
 });
 
@@ -254,7 +254,7 @@ test('thousands of warnings and events keep the record small, and delay no error
   expect(play.for(25, ...many, web).got['all']).toEqual(['error 200 problems', 'error web']);
 });
 
-test('notices that stay for weeks crowd out no event', () => {
+test('long-lived notices do not crowd out events', () => {
   const notices = Array.from({ length: firingMax }, (_, n) =>
     incident(`w${n}`, { code: 'image.newer', severity: 'warning', isEvent: true }),
   );
@@ -262,7 +262,7 @@ test('notices that stay for weeks crowd out no event', () => {
   expect(play.got['all']?.at(-1)).toBe('error job');
 });
 
-test('many warnings of one code crowd out no warning of another', () => {
+test('many warnings with one code do not crowd out a warning with another', () => {
   const callbacks = Array.from({ length: firingMax + 5 }, (_, n) =>
     incident(`t${n}`, { code: 'task.callback', severity: 'warning' }),
   );

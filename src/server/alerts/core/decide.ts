@@ -1,4 +1,4 @@
-/** Decides which incidents become alerts, when an alert is over, and which channel must hear of it. */
+/** Decides which incidents become alerts, when they resolve and which channels are notified. */
 import { kindOfCode, restoredCode } from '../../../api/status/problem-codes.ts';
 import { type Rng, randomName } from '../../../base/core/rng.ts';
 import { andMore, clipped } from '../../../base/core/text.ts';
@@ -17,27 +17,33 @@ export interface Situation<T extends Observed = Observed> {
   readonly history: History<T>;
   readonly channels: readonly AlertChannel[];
   readonly isMuted: (alert: AlertFacts) => boolean;
-  /** False while this server may not have heard enough to call anything over. */
+  /** False while this server may lack the data to resolve alerts. */
   readonly mayResolve: boolean;
-  /** The title of an end that is no recovery. */
+  /** Overrides the title when an alert ends without a recovery. */
   readonly endTitle?: (alert: AlertFacts) => string | undefined;
 }
 
-/** For errors, warnings, events and notices each, so that none crowds out the others. More incidents wait until there is room. */
+/**
+ * Applies separately to errors, warnings, events and notices, so none crowds out the others. Further incidents wait for
+ * a slot.
+ */
 export const firingMax = 100;
 const overMax = 200;
-/** For so long a channel that fails may still get the end of an alert. */
+/** How long a resolution stays queued for a failing channel. */
 export const keptMs = 86_400_000;
 const affectedMax = 5;
-/** An alert that has named so many outages is not sent again for more. */
+/** An alert that has reported this many outages is not resent for more. */
 const outagesMax = 100;
-/** What returns after its end must stay away so many times as long as before. */
+/** Multiplies the quiet period needed to resolve an alert each time it recurs. */
 export const calmGrowth = 5;
 
 export const factsOf = (incident: Observed, since: Millis): AlertFacts =>
   alertFactsSchema.parse({ ...incident, since });
 
-/** All alerts share one record, so it has less than a message about an incident that is still there. */
+/**
+ * Truncates an alert for storage, since all alerts share one record. Messages about ongoing incidents use the full
+ * text.
+ */
 function shortened({ title, text, hint, affected, ...facts }: AlertFacts): AlertFacts {
   const rest = affected.length > affectedMax ? [andMore(affected.length - affectedMax).trim()] : [];
   return {
@@ -49,20 +55,23 @@ function shortened({ title, text, hint, affected, ...facts }: AlertFacts): Alert
   };
 }
 
-/** What came back after a gap must stay away three times as long. Whole minutes keep the writes few. */
+/**
+ * The quiet period needed to resolve: three times the longest gap between recurrences, in whole minutes to reduce
+ * writes.
+ */
 function calmOf({ any, error }: Track, beforeMs = calmMinMs): number {
   const wantedMs = Math.ceil((3 * Math.max(any.gapMs, error.gapMs)) / 60_000) * 60_000;
   return Math.min(calmMaxMs, Math.max(beforeMs, wantedMs));
 }
 
-/** The incident, once it has lasted long enough with the severity that it has now. */
+/** Returns the incident once it has lasted long enough at its current severity. */
 function lasting({ incident, any, error }: Track): Observed | undefined {
   if (incident === undefined) return undefined;
   const { isPresent, lastedMs = 0 } = incident.severity === 'error' ? error : any;
   return isPresent && lastedMs >= incident.afterMs ? incident : undefined;
 }
 
-/** The effects of a cause get a minute to end after it. */
+/** Returns the incidents suppressed by a cause. They get a minute to clear after the cause ends. */
 function coveredKeys(alerts: readonly Alert[], history: History): Set<string> {
   const firing = new Set(alerts.flatMap(({ key, isOver }) => (isOver ? [] : key)));
   return new Set(
@@ -74,7 +83,7 @@ function coveredKeys(alerts: readonly Alert[], history: History): Set<string> {
   );
 }
 
-/** The outages that have an alert of their own, or whose present cause has named them or is about to. */
+/** Returns the outages that have their own alert, or that their cause's alert has reported or is about to. */
 function namedOutages(alerts: readonly Alert[], { history, isMuted }: Situation): Set<string> {
   const firing = new Map(alerts.filter(({ isOver }) => !isOver).map((alert) => [alert.key, alert]));
   return new Set(
@@ -104,7 +113,7 @@ function raised(incident: Observed, track: Track, rng: Rng, before?: Alert): Ale
     isOver: false,
     calmMs: calmOf(track, before?.isOver ? calmGrowth * before.calmMs : before?.calmMs),
     ...(outages.length > 0 && { outages }),
-    // Each channel that has heard of it, or still waits, gets the new message or the end.
+    // Every notified or pending channel gets the new message or the resolution.
     channels: Object.fromEntries(Object.keys(before?.channels ?? {}).map((id) => [id, 'due'])),
   };
 }
@@ -114,13 +123,16 @@ interface Others {
   readonly named: ReadonlySet<string>;
 }
 
-/** How long each outage has lasted that no message has named. */
+/** Returns the duration of each unreported outage. */
 function newOutagesMs({ outages = [] }: Alert, { outageMs }: Track, { named }: Others): number[] {
   if (outages.length >= outagesMax) return [];
   return [...(outageMs ?? [])].flatMap(([key, ms]) => (outages.includes(key) || named.has(key) ? [] : ms));
 }
 
-/** Undefined: it has ended, and no channel has heard of it. So it must not count as flapping later. */
+/**
+ * Advances an alert. Returns undefined if it ended before any channel was notified, so a recurrence is not treated as
+ * flapping.
+ */
 function followed(
   alert: Alert,
   track: Track,
@@ -140,7 +152,7 @@ function followed(
   if (situation.mayResolve && track.any.absentMs >= calmMs)
     return Object.keys(alert.channels).length === 0 ? undefined : { ...alert, isOver: true };
   const isBetter = situation.mayResolve && track.any.isPresent && track.error.absentMs >= calmMs;
-  // The channel of a new outage waits for the message about it, or it would get two.
+  // Add a new outage's application only when that outage is sent, or its channel would get two messages.
   const applications = union(alert.applications, newMs.length > 0 ? [] : track.incident?.applications);
   return { ...alert, calmMs, applications, severity: isBetter ? 'warning' : alert.severity };
 }
@@ -154,7 +166,7 @@ function stepOf(alert: Alert, channel: AlertChannel, isMuted: boolean): Step {
   }
   if (step === undefined || (step === 'due' && isMuted)) return undefined;
   if (alert.isEvent) return step === 'due' ? step : undefined;
-  // A channel that has missed the alert gets only its end, which has the same facts and wakes nobody.
+  // A channel that missed the alert gets only the resolution, which has the same details at lower priority.
   return 'ending';
 }
 
@@ -175,8 +187,8 @@ const groupOf = ({ code, isEvent, severity }: Alert | Observed) =>
   kindOfCode(code)?.isNotice ? 'notice' : isEvent ? 'event' : severity;
 
 /**
- * Returns a function that takes room for one more alert, and says whether there was any. The first of a code always
- * fits: a hundred failed callbacks last for a day, and must not hide a full disk.
+ * Returns a function that claims a slot for one more alert, if available. The first alert with each code always fits: a
+ * hundred failed callbacks last a day, and must not hide a full disk.
  */
 export function roomBeside(alerts: readonly Alert[]): (one: Alert | Observed) => boolean {
   const room = { error: firingMax, warning: firingMax, event: firingMax, notice: firingMax };
@@ -191,7 +203,7 @@ export function roomBeside(alerts: readonly Alert[]): (one: Alert | Observed) =>
   return take;
 }
 
-/** An alert of a backup may have ended since. If it still counted as sent, it would swallow the next outage. */
+/** Drops alerts restored from a backup. They may have been resolved since, and would suppress the next outage. */
 function trusted(alerts: readonly Alert[], history: History): readonly Alert[] {
   const isJustRestored = [...history].some(
     ([key, track]) => lasting(track)?.code === restoredCode && !alerts.some((alert) => alert.key === key),

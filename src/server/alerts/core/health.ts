@@ -1,8 +1,8 @@
-/** What the result of a message changes in the health of its channel. */
+/** Updates a channel's health from delivery results. */
 import type { AlertChannel, AlertState } from '../../../model/alert.ts';
 import type { Millis } from '../../../model/ids.ts';
 
-/** @param failure undefined: the message has arrived */
+/** @param failure undefined if the message was delivered */
 export function withHealth(
   state: AlertState,
   { id, kind }: AlertChannel,
@@ -11,7 +11,7 @@ export function withHealth(
 ): AlertState {
   const before = state.health[id] ?? {};
   const works = before.sentAt !== undefined && before.failure === undefined;
-  // A write for each heartbeat would say nothing new.
+  // Avoid a store write for every successful heartbeat.
   if (kind === 'heartbeat' && works && failure === undefined) return state;
   const health =
     failure === undefined
@@ -20,7 +20,7 @@ export function withHealth(
   return { ...state, health: { ...state.health, [id]: health } };
 }
 
-/** Begins the failure of a channel whose URL the server cannot decrypt. */
+/** Prefix of the failure reason when the server cannot decrypt a channel's URL. */
 export const closedText = "the channel's URL cannot be read";
 
 export const isClosed = ({ health }: AlertState, id: string): boolean =>
@@ -29,11 +29,11 @@ export const isClosed = ({ health }: AlertState, id: string): boolean =>
 export interface Opened {
   readonly channel: AlertChannel;
   readonly at: Millis;
-  /** Undefined: the server can read its URL. */
+  /** Undefined if the server can decrypt the channel's URL. */
   readonly failure: string | undefined;
 }
 
-/** A URL that opens ends only the failure that it did not. */
+/** A successful decryption clears only a decryption failure. */
 export function withOpened(state: AlertState, { channel, at, failure }: Opened): AlertState {
   if (failure !== undefined) return withHealth(state, channel, at, failure);
   if (!isClosed(state, channel.id)) return state;

@@ -1,11 +1,11 @@
 /**
- * How long each incident has lasted, or has been away. It adds up the time between looks and never reads the time of
- * day, so a clock that jumps changes nothing. It lives in memory: a new leader counts again.
+ * Tracks how long each incident has been present or absent. It sums the intervals between polls, so clock jumps have no
+ * effect. The history is in memory, so a new leader starts over.
  */
 import type { Alert, AlertFacts } from '../../../model/alert.ts';
 import type { Millis } from '../../../model/ids.ts';
 
-/** What the decisions need of an incident. */
+/** The incident fields that alert decisions use. */
 export interface Observed extends Omit<AlertFacts, 'since'> {
   readonly key: string;
   readonly covers: readonly string[];
@@ -15,28 +15,28 @@ export interface Observed extends Omit<AlertFacts, 'since'> {
   readonly isEvent: boolean;
 }
 
-/** An incident is over when it has been away for so long. Shorter gaps do not start its count again. */
+/** An incident is resolved after being absent this long. Shorter gaps do not reset its duration. */
 export const calmMinMs = 60_000;
-/** What returns after a longer time does not flap. */
+/** A recurrence after a longer gap is not considered flapping. */
 export const calmMaxMs = 900_000;
-/** A longer time between two looks was not watched. */
+/** Caps the time counted between two polls, since a longer interval went unobserved. */
 const stepMaxMs = 15_000;
-/** A new leader watches an old incident for at least so long. */
+/** A new leader observes an existing incident for at least this long. */
 const watchMinMs = 10_000;
 
 export interface Span {
   readonly isPresent: boolean;
-  /** Undefined: nobody has seen it. */
+  /** Undefined if never observed. */
   readonly lastedMs: number | undefined;
   readonly absentMs: number;
-  /** The longest time for which it was away before it came back. */
+  /** The longest gap between recurrences. */
   readonly gapMs: number;
 }
 
 export interface Track<T extends Observed = Observed> {
-  /** As it was seen last. */
+  /** The incident as last observed. */
   readonly incident: T | undefined;
-  /** The time of day when its count began. It is only shown. */
+  /** Wall clock time when tracking started. For display only. */
   readonly seenAt: Millis;
   readonly any: Span;
   readonly error: Span;
@@ -49,9 +49,9 @@ export type History<T extends Observed = Observed> = ReadonlyMap<string, Track<T
 export interface Look<T extends Observed> {
   readonly incidents: readonly T[];
   readonly alerts: readonly Alert[];
-  /** Whether a key that is missing may still last. */
+  /** Whether an unlisted incident may still be ongoing. */
   readonly isUnknown: (key: string) => boolean;
-  /** Since the look before. Undefined: this is the first one. */
+  /** Time since the previous poll, or undefined for the first. */
   readonly stepMs: number | undefined;
   readonly now: Millis;
 }
@@ -73,7 +73,7 @@ function nextSpan(span: Span, isPresent: boolean, stepMs: number, creditMs: numb
   };
 }
 
-/** Leaders that change often must not keep an incident from ever being sent. */
+/** Credits an incident's age on a leader's first poll, so frequent leader changes cannot suppress it. */
 const creditOf = ({ since, afterMs }: Observed, now: Millis): number =>
   Math.max(0, Math.min(now - (since ?? now), afterMs - watchMinMs));
 
@@ -91,7 +91,7 @@ export function observe<T extends Observed>(before: History<T>, look: Look<T>): 
       continue;
     }
     const creditMs = incident !== undefined && look.stepMs === undefined ? creditOf(incident, now) : 0;
-    // The time between two alerts is no gap: two reboots for one repair are no flapping.
+    // The time between two alerts is not a gap: two reboots during one repair are not flapping.
     const next = (span: Span, isPresent: boolean): Span => ({
       ...nextSpan(span, isPresent, stepMs, creditMs),
       ...(alerts.get(key)?.isOver && { gapMs: 0 }),
@@ -108,7 +108,7 @@ export function observe<T extends Observed>(before: History<T>, look: Look<T>): 
   return history;
 }
 
-/** The incident, while it is there. */
+/** Returns the incident if it is currently present. */
 export function presentIn<T extends Observed>(history: History<T>, key: string): T | undefined {
   const track = history.get(key);
   return track?.any.isPresent ? track.incident : undefined;

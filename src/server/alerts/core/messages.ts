@@ -1,4 +1,4 @@
-/** Chooses the next message of a channel, and notes what a channel has got. */
+/** Chooses a channel's next message, and records deliveries. */
 import type { AlertMessage } from '../../../api/alerts/alert-message.ts';
 import { type Alert, type AlertChannel, type AlertState, alertFactsSchema } from '../../../model/alert.ts';
 import type { Millis } from '../../../model/ids.ts';
@@ -11,10 +11,10 @@ export interface Origin {
   readonly now: Millis;
 }
 
-/** A channel may get so many messages at once, and then one for each `refillMs`. */
+/** A channel can get a burst of this many messages, then one per `refillMs`. */
 export const burstMax = 10;
 export const refillMs = 60_000;
-/** Only new errors may use the last of them, so that a storm of warnings delays no outage. */
+/** Part of the burst is reserved for new errors, so a flood of warnings cannot delay an outage alert. */
 export const reservedForErrors = 3;
 const listedMax = 20;
 
@@ -25,7 +25,7 @@ const headOf = ({ clusterId, server, now }: Origin) => ({
   lastLines: [],
 });
 
-/** A message that is about no problem. */
+/** Builds a test or heartbeat message. */
 export const ownMessage = (origin: Origin, id: string, text: string): AlertMessage => ({
   ...headOf(origin),
   id,
@@ -42,9 +42,9 @@ const endId = ({ id }: Alert): string => `${id}-resolved`;
 
 export interface Outgoing {
   readonly message: AlertMessage;
-  /** The ids of the messages that it stands for. */
+  /** The IDs of the alert messages that this one covers. */
   readonly ids: readonly string[];
-  /** Of the incident whose log belongs to it. */
+  /** The key of the incident whose log lines to attach. */
   readonly key?: string;
 }
 
@@ -60,7 +60,7 @@ function dueMessage(
     return [{ message: { ...headOf(origin), ...facts, id, state: 'resolved' }, ids: [id] }];
   }
   const incident = presentIn(situation.history, alert.key);
-  // A retry must not announce what has stopped meanwhile.
+  // A retry must not announce an incident that has since ended.
   if (step !== 'due' || situation.isMuted(alert) || (incident === undefined && !alert.isEvent)) return [];
   const { id, key, since, severity } = alert;
   const facts = incident?.severity === severity ? factsOf(incident, since) : alertFactsSchema.parse(alert);
@@ -92,11 +92,11 @@ function summary(first: Outgoing, all: readonly Outgoing[], origin: Origin): Out
 export interface Allowance {
   /** How many messages the channel may get now. */
   readonly tokens: number;
-  /** The id of the message that has just failed. It goes last, in case the receiver refuses only this one. */
+  /** The ID of the last failed message. Others are tried first, in case the receiver rejects only this one. */
   readonly failedId: string | undefined;
 }
 
-/** New errors go first. When the channel may not get all that is due, they share a message. */
+/** Sends new errors first. If the due alerts exceed the rate limit, combines them into a summary. */
 export function nextMessage(
   state: AlertState,
   channel: AlertChannel,
@@ -115,7 +115,7 @@ export function nextMessage(
   return alike.length > roomFor(first) ? summary(first, alike, origin) : first;
 }
 
-/** A message about an earlier step of an alert changes nothing. */
+/** Records a delivery, ignoring messages about an alert's earlier state. */
 export function withDelivery(state: AlertState, channelId: string, ids: readonly string[]): AlertState {
   const alerts = state.alerts.map((alert): Alert => {
     const { [channelId]: step, ...others } = alert.channels;

@@ -40,7 +40,7 @@ const trusts = (authorities: CaSet): string[] =>
   ['old', 'new'].filter((name) => trustedText(authorities, 'cluster').includes(`BEGIN ${name}\n`));
 const signer = ({ cluster }: CaSet): string => cluster.certificate.slice(11).trim();
 
-test('from the old authorities over both to the new ones, each step an epoch', () => {
+test('trusts the old CAs, then both, then the new ones, with a new epoch for each step', () => {
   const spread = beginRotation(founded, undefined, pair('new'), asked);
   expect([trusts(spread.authorities), signer(spread.authorities)]).toEqual([['old', 'new'], 'old']);
   const reissue = must(beginReissue(spread.authorities, spread.trust, 6));
@@ -55,7 +55,7 @@ test('from the old authorities over both to the new ones, each step an epoch', (
   expect(trustedText(retire.authorities, 'store')).toBe(keys('new-store').certificate);
 });
 
-test('a step is taken once: from any other phase it is none', () => {
+test('each step only applies in its own phase', () => {
   const spread = beginRotation(founded, undefined, pair('new'), asked);
   expect(beginRetire(spread.authorities, spread.trust, 6)).toBeUndefined();
   expect(endRotation(spread.trust, 6)).toBeUndefined();
@@ -69,14 +69,14 @@ test('a step is taken once: from any other phase it is none', () => {
   expect(beginRotation(retire.authorities, steady, pair('newer'), asked).trust.epoch).toBe(4);
 });
 
-test('given up before anything was signed, the new ones are dropped at once', () => {
+test('cancelling before anything was signed drops the new CAs immediately', () => {
   const spread = beginRotation(founded, undefined, pair('new'), asked);
   const back = abortRotation(spread.authorities, spread.trust, 6);
   expect([trusts(back.authorities), signer(back.authorities)]).toEqual([['old'], 'old']);
   expect(back.trust).toMatchObject({ phase: 'retire', isBack: true, epoch: 2 });
 });
 
-test('given up later, everything is signed by the old ones again before the new are dropped', () => {
+test('cancelling later reissues everything from the old CAs before dropping the new ones', () => {
   const spread = beginRotation(founded, undefined, pair('new'), asked);
   const reissue = must(beginReissue(spread.authorities, spread.trust, 6));
   const back = abortRotation(reissue.authorities, reissue.trust, 7);
@@ -110,11 +110,11 @@ test.each([
   ['one that has not', at('reissue'), [host('a', 2), host('b', 0)], 'wait'],
   ['a server that holds on', at('retire'), [host('a', 1, { isServer: true })], 'wait'],
   ['a cell that lacks the end', at('retire'), [host('a', 1), host('b', 2, { isServer: true })], 'end'],
-] as const)('with %s', (_what, trust, hosts, step) => {
+] as const)('chooses the next step with %s', (_what, trust, hosts, step) => {
   expect(nextStep(trust, hosts)).toBe(step);
 });
 
-test('who is waited for, and who misses it', () => {
+test('waits for servers and live cells, but leaves behind cells that are down', () => {
   const hosts = [
     host('a', 1),
     host('b', 1, { isAlive: false }),
@@ -125,66 +125,69 @@ test('who is waited for, and who misses it', () => {
 });
 
 /**
- * Hosts renew, go away, come back and crash between any two steps, in any order; the change goes on by what they have
- * confirmed. Whoever is there and has renewed for a phase trusts whatever another such host may show.
+ * Hosts renew, go down, return and crash in random order, while the rotation advances on their confirmations. Live
+ * hosts that have renewed for a phase must trust each other's certificates.
  */
-test.each(Array.from({ length: 60 }, (_, seed) => seed))('no host in order is refused (seed %i)', (seed) => {
-  const rng = seededRng(seed);
-  interface Held {
-    epoch: number;
-    trusts: string[];
-    shows: string;
-    confirmed: number;
-    isAlive: boolean;
-    readonly isServer: boolean;
-  }
-  const hosts: Held[] = Array.from({ length: 4 }, (_, index) => ({
-    epoch: 0,
-    trusts: ['old'],
-    shows: 'old',
-    confirmed: 0,
-    isAlive: true,
-    isServer: index < 2,
-  }));
-  let { authorities, trust } = beginRotation(founded, undefined, pair('new'), asked);
-  const views = (): TrustHost[] =>
-    hosts.map(({ confirmed, isAlive, isServer }, index) => ({
-      name: String(index),
-      epoch: confirmed,
-      isAlive,
-      isServer,
-    }));
-  const refused: object[] = [];
-  for (let turn = 0; turn < 400 && trust.phase !== 'steady'; turn++) {
-    const one = hosts[Math.floor(rng.next() * hosts.length)] as Held;
-    const dice = rng.next();
-    if (dice < 0.1) one.isAlive = !one.isAlive;
-    else if (dice < 0.5 && one.isAlive)
-      Object.assign(one, {
-        epoch: epochOf(authorities),
-        trusts: trusts(authorities),
-        shows: signer(authorities),
-      });
-    else if (dice < 0.8 && one.isAlive) one.confirmed = one.epoch;
-    else {
-      const step = nextStep(trust, views());
-      const taken =
-        step === 'reissue'
-          ? beginReissue(authorities, trust, turn)
-          : step === 'finish'
-            ? beginRetire(authorities, trust, turn)
-            : undefined;
-      if (taken !== undefined) ({ authorities, trust } = taken);
-      if (step === 'end') trust = endRotation(trust, turn) ?? trust;
+test.each(Array.from({ length: 60 }, (_, seed) => seed))(
+  'never rejects an up-to-date host (seed %i)',
+  (seed) => {
+    const rng = seededRng(seed);
+    interface Held {
+      epoch: number;
+      trusts: string[];
+      shows: string;
+      confirmed: number;
+      isAlive: boolean;
+      readonly isServer: boolean;
     }
-    // Certificates of servers are seen by other servers' etcd, whatever their age.
-    for (const seen of hosts.filter(({ isServer }) => isServer))
-      for (const by of hosts.filter(({ isServer }) => isServer))
-        if (!by.trusts.includes(seen.shows)) refused.push({ turn, shown: seen.shows, trusted: by.trusts });
-    // Cells that are there are believed by servers.
-    for (const cell of hosts.filter(({ isServer, isAlive }) => !isServer && isAlive))
-      if (trust.phase !== 'retire' || cell.epoch >= trust.epoch - 1)
-        if (!trusts(authorities).includes(cell.shows)) refused.push({ turn, shown: cell.shows });
-  }
-  expect(refused).toEqual([]);
-});
+    const hosts: Held[] = Array.from({ length: 4 }, (_, index) => ({
+      epoch: 0,
+      trusts: ['old'],
+      shows: 'old',
+      confirmed: 0,
+      isAlive: true,
+      isServer: index < 2,
+    }));
+    let { authorities, trust } = beginRotation(founded, undefined, pair('new'), asked);
+    const views = (): TrustHost[] =>
+      hosts.map(({ confirmed, isAlive, isServer }, index) => ({
+        name: String(index),
+        epoch: confirmed,
+        isAlive,
+        isServer,
+      }));
+    const refused: object[] = [];
+    for (let turn = 0; turn < 400 && trust.phase !== 'steady'; turn++) {
+      const one = hosts[Math.floor(rng.next() * hosts.length)] as Held;
+      const dice = rng.next();
+      if (dice < 0.1) one.isAlive = !one.isAlive;
+      else if (dice < 0.5 && one.isAlive)
+        Object.assign(one, {
+          epoch: epochOf(authorities),
+          trusts: trusts(authorities),
+          shows: signer(authorities),
+        });
+      else if (dice < 0.8 && one.isAlive) one.confirmed = one.epoch;
+      else {
+        const step = nextStep(trust, views());
+        const taken =
+          step === 'reissue'
+            ? beginReissue(authorities, trust, turn)
+            : step === 'finish'
+              ? beginRetire(authorities, trust, turn)
+              : undefined;
+        if (taken !== undefined) ({ authorities, trust } = taken);
+        if (step === 'end') trust = endRotation(trust, turn) ?? trust;
+      }
+      // Every server's etcd must trust every server's certificate, however old.
+      for (const seen of hosts.filter(({ isServer }) => isServer))
+        for (const by of hosts.filter(({ isServer }) => isServer))
+          if (!by.trusts.includes(seen.shows)) refused.push({ turn, shown: seen.shows, trusted: by.trusts });
+      // Servers must trust live cells.
+      for (const cell of hosts.filter(({ isServer, isAlive }) => !isServer && isAlive))
+        if (trust.phase !== 'retire' || cell.epoch >= trust.epoch - 1)
+          if (!trusts(authorities).includes(cell.shows)) refused.push({ turn, shown: cell.shows });
+    }
+    expect(refused).toEqual([]);
+  },
+);

@@ -1,6 +1,6 @@
 /**
- * How the CAs of a cluster are replaced while everything runs: the order of the steps, and which hosts each
- * step waits for. Each step is one transaction, so after a crash any server can continue.
+ * The steps of a live CA rotation, and which hosts each step waits for. Each step is one transaction, so any server can
+ * resume after a crash.
  */
 import { SkepError } from '../../../base/core/errors.ts';
 import type { CaKeys, CaSet, Trust, TrustPhase } from '../../../model/auth.ts';
@@ -10,7 +10,7 @@ export interface CaPair {
   readonly store: CaKeys;
 }
 
-/** What one step writes: the CAs with their keys, and what every server follows. */
+/** What one step writes: the CAs with their keys, and the trust record that every server watches. */
 export interface TrustStep {
   readonly authorities: CaSet;
   readonly trust: Trust;
@@ -31,7 +31,7 @@ export function trustedText(authorities: CaSet, which: 'cluster' | 'store'): str
   return authorities[which].certificate + second;
 }
 
-/** Adds new CAs beside the old ones. Throws `ResourceConflict` while another change is in progress. */
+/** Adds new CAs alongside the old ones. Throws `ResourceConflict` if a rotation is already in progress. */
 export function beginRotation(
   authorities: CaSet,
   trust: Trust | undefined,
@@ -50,13 +50,13 @@ export function beginRotation(
   };
 }
 
-/** From now on the new CAs sign. The old ones stay valid. Undefined when this is not the next step. */
+/** Switches signing to the new CAs, while the old ones stay valid. Returns undefined if this is not the next step. */
 export function beginReissue(authorities: CaSet, trust: Trust, now: number): TrustStep | undefined {
   if (trust.phase !== 'spread' || authorities.other === undefined) return undefined;
   return swap(authorities, trust, { phase: 'reissue', otherIsOlder: true, isBack: false }, now);
 }
 
-/** Makes the other CAs invalid. Undefined when this is not the next step. */
+/** Stops trusting the non-signing CAs. Returns undefined if this is not the next step. */
 export function beginRetire(authorities: CaSet, trust: Trust, now: number): TrustStep | undefined {
   if (trust.phase !== 'reissue') return undefined;
   return dropOther(authorities, trust, now);
@@ -80,7 +80,7 @@ export function abortRotation(authorities: CaSet, trust: Trust | undefined, now:
   return swap(authorities, trust, { phase: 'reissue', otherIsOlder: false, isBack: true }, now);
 }
 
-/** Every server has forgotten the removed CAs. Undefined when this is not the next step. */
+/** Ends the rotation once every server has dropped the retired CAs. Returns undefined if this is not the next step. */
 export function endRotation(trust: Trust, now: number): Trust | undefined {
   return trust.phase === 'retire' ? { ...trust, phase: 'steady', at: now } : undefined;
 }
@@ -120,25 +120,25 @@ function dropOther(authorities: CaSet, trust: Trust, now: number): TrustStep {
   };
 }
 
-/** A host that takes part in the change. */
+/** A host that takes part in the rotation. */
 export interface TrustHost {
   readonly name: string;
   readonly isServer: boolean;
-  /** Whether the cell is present. Servers are waited for in any case. */
+  /** Whether the cell is up. The rotation always waits for servers. */
   readonly isAlive: boolean;
-  /** The trust epoch that it confirmed last. 0: none. */
+  /** The last trust epoch that the host confirmed, or 0. */
   readonly epoch: number;
 }
 
 /**
- * The hosts that a step waits for. These are all servers, because a server with the old trust could not speak to the
- * other members of the store, and the cells that are present. A cell that is away learns of the change when it comes
- * back, because servers accept the older certificate until the end.
+ * The hosts that a step waits for: live cells, and all servers, because a server with outdated trust could not talk to
+ * its etcd peers. A cell that is down catches up when it returns, since servers accept its old certificate until the
+ * rotation ends.
  */
 export const lacking = (hosts: readonly TrustHost[], epoch: number): readonly TrustHost[] =>
   hosts.filter((host) => (host.isServer || host.isAlive) && host.epoch < epoch);
 
-/** Cells that are away and have not confirmed. When the old CAs are removed, they must join again. */
+/** Cells that are down and have not confirmed. They must rejoin once the old CAs are removed. */
 export const left = (hosts: readonly TrustHost[], epoch: number): readonly TrustHost[] =>
   hosts.filter((host) => !host.isServer && !host.isAlive && host.epoch < epoch);
 

@@ -5,7 +5,7 @@ import { type Load, lookEveryMs, type Situation, stepAutoscale, type Watch } fro
 
 type Moment = Partial<Situation & Load> & { readonly isNewLeader?: boolean; readonly isPaused?: boolean };
 
-/** The steps of an hour, with their seconds. */
+/** Simulates one hour and returns the scaling steps with their times. */
 function play(asked: Partial<Autoscale>, first: number, at: (second: number, instances: number) => Moment) {
   const policy = autoscaleSchema.parse({ min: 1, max: 10, requests: 50, ...asked });
   const steps: { second: number; from: number; to: number; text: string }[] = [];
@@ -27,7 +27,7 @@ function play(asked: Partial<Autoscale>, first: number, at: (second: number, ins
 const told = (...args: Parameters<typeof play>) =>
   play(...args).map(({ second, text }) => `${second} ${text}`);
 
-test('it goes up in seconds and down by halves, then sleeps and wakes', () => {
+test('scales up within seconds, down by halves, then to zero and back', () => {
   const load = (second: number) => ({ requests: second < 8 ? 620 : 0, open: second >= 2_000 ? 1 : 0 });
   expect(told({ min: 0 }, 2, load)).toEqual([
     '6 instances 2 → 10: a load of 620 requests/s (target 50 each) requires 13, but the maximum is 10',
@@ -38,7 +38,7 @@ test('it goes up in seconds and down by halves, then sleeps and wakes', () => {
   ]);
 });
 
-test('of two targets, the one that needs more instances counts', () => {
+test('uses the target that needs more instances', () => {
   expect(told({ cpuPercent: 70 }, 2, () => ({ requests: 10, cpuPercent: 200 }))).toEqual([
     '6 instances 2 → 3: a load of 10 requests/s (target 50 each) and 200% CPU (target 70% each) requires 3',
   ]);
@@ -56,43 +56,40 @@ test.each<[string, Moment]>([
   expect(told({ min: 0 }, 4, (second) => (second % 240 < 20 ? moment : {}))).toEqual([]);
 });
 
-test('figures with gaps start instances, and stop none', () => {
+test('incomplete metrics can scale up but never down', () => {
   const load = (second: number) => ({ cpuPercent: second < 60 ? 200 : 0, unmeasured: 1 });
   expect(play({ cpuPercent: 50 }, 2, load)).toMatchObject([{ to: 4 }]);
 });
 
-test('in a full cluster it asks for no more, and gives up waiting instances when the load falls', () => {
+test('does not scale up in a full cluster, and drops unplaced instances when the load falls', () => {
   const load = (second: number) => ({ requests: second < 600 ? 900 : 70, unplaced: 2, readyBelow: 2 });
   expect(play({}, 4, load)).toMatchObject([{ to: 2 }]);
 });
 
-test('a number from an operator lasts a whole period', () => {
+test('keeps a manually set instance count for a full period', () => {
   expect(play({}, 4, (second) => (second === 290 ? { instances: 8 } : {}))[0]).toMatchObject({ second: 590 });
 });
 
-test('it wakes when its last route is gone', () => {
+test('scales up from zero when the last route is removed', () => {
   expect(told({ min: 0 }, 0, () => ({ routes: [] }))).toEqual([
     '0 scaled up from zero because its last route was removed',
   ]);
 });
 
-test.each([0, 0.1, 0.3, 0.5])(
-  'with noise of %f and changing leaders, it never takes a step down back',
-  (noise) => {
-    for (let seed = 1; seed <= 20; seed++) {
-      const rng = seededRng(seed);
-      const mean = intBetween(rng, 1, 1_000);
-      const steps = play({ max: 50, cpuPercent: 50 }, seed % 4 < 2 ? 1 : 50, (_second, instances) => {
-        const load = mean * (1 + noise * (2 * rng.next() - 1));
-        // An instance has one core, so too few of them hide a part of the load.
-        const shown = seed % 2 === 0 ? { requests: load } : { cpuPercent: Math.min(load, instances * 100) };
-        return { ...shown, isNewLeader: rng.next() < 0.002 };
-      });
-      const ways = steps.map(({ from, to }) => (to > from ? '+' : '-')).join('');
-      expect(ways, `seed ${seed}`).toMatch(/^(\+*|-*)$/);
-      const last = steps.at(-1)?.to ?? 1;
-      expect(last * 55, `seed ${seed}`).toBeGreaterThanOrEqual(mean);
-      expect((last - 1) * 40, `seed ${seed}`).toBeLessThanOrEqual(mean * (1 + noise));
-    }
-  },
-);
+test.each([0, 0.1, 0.3, 0.5])('never reverses direction with noise of %f and leader changes', (noise) => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const rng = seededRng(seed);
+    const mean = intBetween(rng, 1, 1_000);
+    const steps = play({ max: 50, cpuPercent: 50 }, seed % 4 < 2 ? 1 : 50, (_second, instances) => {
+      const load = mean * (1 + noise * (2 * rng.next() - 1));
+      // Each instance has one core, so with too few instances CPU usage understates the load.
+      const shown = seed % 2 === 0 ? { requests: load } : { cpuPercent: Math.min(load, instances * 100) };
+      return { ...shown, isNewLeader: rng.next() < 0.002 };
+    });
+    const ways = steps.map(({ from, to }) => (to > from ? '+' : '-')).join('');
+    expect(ways, `seed ${seed}`).toMatch(/^(\+*|-*)$/);
+    const last = steps.at(-1)?.to ?? 1;
+    expect(last * 55, `seed ${seed}`).toBeGreaterThanOrEqual(mean);
+    expect((last - 1) * 40, `seed ${seed}`).toBeLessThanOrEqual(mean * (1 + noise));
+  }
+});

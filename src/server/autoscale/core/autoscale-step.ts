@@ -1,6 +1,6 @@
 /**
- * Decides how many instances an LRP needs. Any load that is known can start instances. They stop only after a whole
- * period in which all metrics were known. So a silent host or a new leader can delay a step down, but never cause one.
+ * Decides how many instances an LRP needs. Any known load can scale it up, but scaling down requires a full period of
+ * complete metrics. So an unresponsive host or a new leader can delay a scale-down, but never cause one.
  */
 
 import { waitText } from '../../../api/workloads/autoscale-text.ts';
@@ -8,32 +8,35 @@ import { type Autoscale, downBelow, upAbove, withinRange } from '../../../model/
 import type { Millis } from '../../../model/ids.ts';
 
 export const lookEveryMs = 2_000;
-/** The load is the mean of so many looks. */
+/** The number of samples that the load is averaged over. */
 const looksInMean = 4;
-/** After a longer time without a look, nobody knows what has happened. */
+/** A longer gap between samples resets the history. */
 const gapMs = 10_000;
 
-/** Of all instances together, as far as it is known. */
+/** The known total load of all instances. */
 export interface Load {
-  /** A second. */
+  /** Requests per second. */
   readonly requests: number;
   readonly cpuPercent: number;
-  /** Open requests and WebSockets. They keep instances but add none, because held requests pile up during a start. */
+  /**
+   * Open requests and WebSockets. They prevent scaling down but never scale up, because queued requests pile up during
+   * startup.
+   */
   readonly open: number;
 }
 
 export interface Situation {
   readonly policy: Autoscale;
-  /** 0: it sleeps. */
+  /** 0 if scaled to zero. */
   readonly instances: number;
   readonly load: Load;
-  /** Names of the routes to it. */
+  /** Names of the routes to the LRP. */
   readonly routes: readonly string[];
-  /** A route that had a request since the last look, or has an open one. */
+  /** A route with an open request, or one received since the last sample. */
   readonly usedRoute: string | undefined;
   /** Edge hosts whose requests are not known. */
   readonly silentEdges: readonly string[];
-  /** Instances that run, and whose CPU is not known. */
+  /** The number of running instances with unknown CPU usage. */
   readonly unmeasured: number;
   /** All indexes below this one are ready. */
   readonly readyBelow: number;
@@ -42,13 +45,13 @@ export interface Situation {
   readonly isReplacing: boolean;
 }
 
-/** What the leader has seen of an LRP without a gap. */
+/** The leader's uninterrupted observations of an LRP. */
 export interface Watch {
   readonly at: Millis;
-  /** The policy and the number of instances. When an operator changes one, all waits begin again. */
+  /** The policy and instance count. If an operator changes either, all timers restart. */
   readonly of: string;
   readonly looks: readonly Load[];
-  /** How many instances and edge hosts the last look missed. */
+  /** How many instances and edge hosts were missing from the last sample. */
   readonly missed?: number;
   /** Since when fewer instances would have been enough, and the highest load since. */
   readonly low?: { readonly since: Millis; readonly peak: Load } | undefined;
@@ -61,7 +64,7 @@ export interface Step {
   readonly text: string;
 }
 
-/** @param now of a clock that is never set */
+/** @param now monotonic time */
 export function stepAutoscale(
   seen: Situation,
   before: Watch | undefined,
@@ -79,7 +82,7 @@ export function stepAutoscale(
 
 function watched(seen: Situation, { of, low, idleSince, ...before }: Watch, now: Millis): Watch {
   const missed = seen.unmeasured + seen.silentEdges.length;
-  // Looks that missed more would make the mean too low.
+  // Drop less complete samples, which would make the mean too low.
   const earlier = missed < (before.missed ?? 0) ? [] : before.looks;
   const looks = [...earlier, seen.load].slice(-looksInMean);
   const mean = meanOf(looks);
@@ -103,15 +106,15 @@ const silence = ({ silentEdges }: Situation): string | undefined =>
     ? undefined
     : `request counts from edge host ${silentEdges.join(', ')} are unavailable`;
 
-/** Why it would not sleep even without requests. */
+/** Why the LRP would not scale to zero even without requests. */
 export function whyAwake(seen: Situation): string | undefined {
   if (seen.routes.length === 0) return 'the service has no route, so no request could scale it up from zero';
   if (seen.isReplacing) return replacing;
-  // Sleep would hide that it is broken, or end a long pull.
+  // Scaling to zero would hide a broken instance or abort a long pull.
   return seen.readyBelow === 0 ? 'instance 0 is not ready' : silence(seen);
 }
 
-/** Why no instance would stop even without load. */
+/** Why the LRP would not scale down even without load. */
 export function whyNotFewer(seen: Situation): string | undefined {
   const { policy, routes, unmeasured, readyBelow, instances } = seen;
   if (seen.isReplacing) return replacing;
@@ -162,11 +165,11 @@ function down({ policy, instances }: Situation, { at, low }: Watch): Step | unde
   return { to, text: `instances ${instances} → ${to}: ${load}` };
 }
 
-/** How many instances this load fills. Not a whole number. */
+/** The fractional number of instances that this load needs. */
 export const instancesFor = ({ requests = Infinity, cpuPercent = Infinity }: Autoscale, load: Load): number =>
   Math.max(load.requests / requests, load.cpuPercent / cpuPercent);
 
-/** The fewest instances that take this load with room to spare. */
+/** The fewest instances that can handle this load with headroom. */
 function enoughFor(policy: Autoscale, load: Load): number {
   const share = instancesFor(policy, { ...load, requests: Math.max(load.requests, load.open) });
   return withinRange(policy, Math.ceil(share / downBelow));

@@ -1,4 +1,4 @@
-/** Which data the backups of the cluster hold, and which they cannot. */
+/** Determines which data cluster backups cover. */
 
 import { keepText } from '../../../api/volumes/backup-text.ts';
 import { someOf } from '../../../base/core/text.ts';
@@ -18,14 +18,14 @@ import { parseKey } from '../../../store/core/keys.ts';
 import { hasOlderHost, refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 
-/** Without the copies that a rehearsal has made. */
+/** Excludes the copies made by rehearsals. */
 export const realVolumes = ({ volumes, rehearsals }: ClusterState): Volume[] =>
   [...volumes.all.values()].flatMap(({ value }) => (rehearsals.has(value.domain) ? [] : value));
 
-/** A new volume that is held waits for its data, and keeps its earlier backup meanwhile. */
+/** A new volume on hold is waiting for its data, so it keeps its earlier backup. */
 export const isEmpty = ({ isNew, hold }: Volume): boolean => isNew === true && hold === undefined;
 
-/** Undefined: each backup of the cluster should hold it. */
+/** Returns undefined if cluster backups should include the volume. */
 export function gapOfVolume(volume: Volume): Gap | undefined {
   const name = volumeText(volume);
   if (volume.driver !== undefined)
@@ -41,7 +41,7 @@ export const isCovered = (state: ClusterState, volume: Volume): boolean =>
 export const coveredVolumes = (state: ClusterState): Volume[] =>
   realVolumes(state).filter((volume) => gapOfVolume(volume) === undefined);
 
-/** What no backup of the cluster holds, however well it goes. */
+/** Data that even a successful cluster backup does not include. */
 export const lastingGaps = (state: ClusterState): Gap[] => [
   ...realVolumes(state).flatMap((volume) => gapOfVolume(volume) ?? []),
   ...gapsOf('host', hostPlaces(state), 'is not in a named volume'),
@@ -89,7 +89,7 @@ function unmountedPlaces({ counts, desired, actual }: ClusterState): UsedPlace[]
   });
 }
 
-/** The manifests decide which backups stay. This rule is for those that somebody makes in between. */
+/** Retention for manual backups between cluster backups. The manifests decide which others are kept. */
 const ownKeep = { last: 3 };
 const clusterDefaults = { ...backupDefaults, schedule: 'never', keep: ownKeep };
 
@@ -118,13 +118,13 @@ export function refuseLosingSettings(state: ClusterState, volume: Volume): void 
   if (isCustomised(volume)) refuseOlderHosts(state, capabilities.suspendedBackups);
 }
 
-/** The volume with the settings that follow from the target of the cluster. The same object: it has them already. */
+/** Applies the cluster's backup target to a volume. Returns the same object if nothing changes. */
 export function withClusterTarget(state: ClusterState, volume: Volume, now: number): Volume {
   const { backup, job } = volume;
   const hasOwnTarget = backup !== undefined && backup.ofCluster === undefined;
   if (hasOwnTarget || job?.kind === 'backup' || job?.kind === 'restore') return volume;
   const cluster = state.clusterBackup?.value;
-  // A volume that begins empty again keeps the way to its backups.
+  // A volume that is reset to empty keeps access to its backups.
   const isWanted = isCovered(state, volume) || (backup !== undefined && volume.noBackup !== true);
   if (cluster === undefined || !isWanted) {
     const mustWait = isCustomised(volume) && hasOlderHost(state, capabilities.suspendedBackups);
@@ -159,7 +159,7 @@ export function withoutBackups(volume: Volume): Volume {
   return { ...volume, backup: undefined, suspendedBackup, lastDrill: undefined, ended };
 }
 
-/** A limit that somebody has chosen for a volume counts before that of the cluster, and the shortest one first. */
+/** Custom volume limits override the cluster's, and the shortest one wins. */
 export function pauseLimitOf(cluster: ClusterBackup | undefined, volumes: readonly Volume[]): number {
   const usual: number = backupDefaults.pauseLimitMs;
   const chosen = volumes.flatMap(({ backup }) => backup?.pauseLimitMs ?? []).filter((ms) => ms !== usual);

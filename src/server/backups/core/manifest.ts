@@ -1,4 +1,4 @@
-/** What a backup of the cluster says about itself: in its manifest, in its tags, and in the record. */
+/** Builds a cluster backup's metadata: its manifest, tags and record summary. */
 
 import type { ClusterBackupRow } from '../../../api/backups/cluster-backup-routes.ts';
 import {
@@ -37,7 +37,7 @@ export function hostsOf({ cells, servers, roster, cellSpecs }: ClusterState): Ma
   });
 }
 
-/** A volume whose backup has failed keeps its last good one, and is a gap too. */
+/** A volume whose backup failed keeps its last good backup, and is also listed as a gap. */
 export function volumePart(
   state: ClusterState,
   run: BackupRun,
@@ -64,7 +64,7 @@ export function volumePart(
 const bytesIn = ({ volumes, images }: Contents): number =>
   [...volumes.map(({ backup }) => backup), ...images].reduce((sum, { bytes }) => sum + bytes, 0);
 
-/** So a list of the backups needs no manifest. */
+/** These tags let backups be listed without reading their manifests. */
 export const tagsOf = (contents: Contents): string[] => [
   clusterTag,
   `at=${contents.at}`,

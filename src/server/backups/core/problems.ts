@@ -1,4 +1,4 @@
-/** What is wrong with the backups of the cluster, and what a loss of all hosts would cost. */
+/** Reports cluster backup problems, and what would be lost if all hosts failed. */
 
 import { remediesFor } from '../../../api/backups/damage.ts';
 import { type Check, check } from '../../../api/status/doctor-shapes.ts';
@@ -18,7 +18,7 @@ import { gapOfVolume, isEmpty, realVolumes } from './coverage.ts';
 import { dueRun } from './run.ts';
 
 const hour = 3_600_000;
-/** A backup that has begun may be large. */
+/** A running backup gets more time, because it may be large. */
 const lateMs = { waiting: hour, begun: 6 * hour };
 const again = advice({ text: 'fix the cause, then run', command: ['backup', 'now'] });
 
@@ -74,7 +74,7 @@ function incompleteProblem({ last }: ClusterBackup): FoundProblem | undefined {
   return problem('backup.incomplete', { short: 'cluster backup is incomplete', text, ...again });
 }
 
-/** The status asks every second, and a time zone takes a millisecond. */
+/** Cached, because the status is polled every second and a time zone calculation takes a millisecond. */
 const dueTimes = new WeakMap<ClusterBackup, number | undefined>();
 
 function lateProblem(backup: ClusterBackup, now: number): FoundProblem | undefined {
@@ -143,11 +143,11 @@ function describeMissing(volumes: readonly Volume[], broken: ReadonlySet<string>
 
 interface Loss {
   readonly text: string;
-  /** Something would be lost as a whole, and nobody has chosen that. */
+  /** Some data would be lost entirely, and the user has not opted out of backing it up. */
   readonly isOpen: boolean;
 }
 
-/** Such as `up to 9 h of the store and 3 volumes; shop/queue has no backup`. */
+/** Describes how much data would be lost if all hosts failed, and which volumes have no backup. */
 export function lossOf(state: ClusterState, now: number): Loss {
   const withData = realVolumes(state).filter((one) => one.driver === undefined && !isEmpty(one));
   const { last, localTo, foreignSince, faults } = state.clusterBackup?.value ?? {};

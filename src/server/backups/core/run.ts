@@ -1,4 +1,4 @@
-/** When a backup of the cluster is due, and which volumes it still waits for. */
+/** Determines when a cluster backup is due, and which volumes it is still waiting for. */
 
 import { nextRun } from '../../../api/schedules/calendar.ts';
 import { someOf } from '../../../base/core/text.ts';
@@ -19,7 +19,7 @@ const retryMs = 3_600_000;
 const busyMs = 3_600_000;
 const checkEveryMs = 7 * 86_400_000;
 
-/** The next run. A time that was missed is made up for once. What has failed is tried again after an hour. */
+/** Returns the next run. Missed runs are caught up once, and failures are retried after an hour. */
 export function dueRun(backup: ClusterBackup, now: number): { at: number; repeats?: number } | undefined {
   const { since, ended, last } = backup;
   const at = nextRun(backup, latestPast(now, since, ended?.since, ended?.at));
@@ -32,18 +32,18 @@ export function dueRun(backup: ClusterBackup, now: number): { at: number; repeat
     : { at };
 }
 
-/** It follows the restore of an earlier backup, whose data is still on its way. */
+/** Whether the run must wait for the restore of an earlier backup to finish. */
 export const awaitsRestore = (state: ClusterState, { step, by }: BackupRun): boolean =>
   step === 'open' && by === undefined && isRecovering(state);
 
-/** A nightly run does not end at the same minute each time, so a few hours less than a week are enough. */
+/** Nightly runs end at varying times, so the check is due a few hours before a full week. */
 export const isCheckDue = ({ checked, run, faults }: ClusterBackup, now: number): boolean =>
   Boolean(faults?.length) ||
   run?.mustCheck === true ||
   checked?.faults.length !== 0 ||
   now - latestPast(now, checked.at) > checkEveryMs - 12 * 3_600_000;
 
-/** The volume and those that are mounted together with it. They get one pause. */
+/** The volume and those mounted with it, which are backed up in a single pause. */
 export const groupOf = (state: ClusterState, volume: Volume): Volume[] =>
   linkedVolumes(state, [volume]).flatMap((id) => {
     const one = volumeOf(state, id);
@@ -63,7 +63,7 @@ function lackOfData({ cells }: ClusterState, { isNew, home }: Volume): string | 
   return cells.has(home) ? undefined : `its host ${home} is down`;
 }
 
-/** Why the run can make no backup of the volume now. */
+/** Why the run cannot back up the volume now. */
 function obstacleOf(state: ClusterState, run: BackupRun, volume: Volume): string | undefined {
   const lack = lackOfData(state, volume);
   if (lack !== undefined) return lack;
@@ -71,7 +71,7 @@ function obstacleOf(state: ClusterState, run: BackupRun, volume: Volume): string
   return busy?.job && `volume ${volumeText(busy)} has a ${jobLabels[busy.job.kind]} in progress`;
 }
 
-/** The volumes that a job should back up now together with this one. Undefined: the run needs no such job. */
+/** The volumes that a job should now back up along with this one, or undefined if no job is needed. */
 export function dueGroup(
   state: ClusterState,
   volume: Volume,
@@ -88,7 +88,7 @@ export function dueGroup(
   return volumes.every(isReady) ? { run, volumes } : undefined;
 }
 
-/** It does not wait for a home that is away, and only so long for other work on a volume. */
+/** Skips volumes whose home is down, and waits at most `busyMs` for a busy volume. */
 export function awaitedVolumes(state: ClusterState, run: BackupRun, now: number): Volume[] {
   return coveredVolumes(state).filter((volume) => {
     if (volume.job?.kind === 'backup' && volume.job.run === run.id) return true;
@@ -97,13 +97,13 @@ export function awaitedVolumes(state: ClusterState, run: BackupRun, now: number)
   });
 }
 
-/** Why the run has no new backup of a volume. Undefined: it has one. */
+/** Why the run has no new backup of a volume, or undefined if it has one. */
 export function failureOf(state: ClusterState, run: BackupRun, volume: Volume): string | undefined {
   if (hasHadItsTurn(run, volume)) return volume.backup?.inRun?.failure;
   return obstacleOf(state, run, volume) ?? 'the volume was not ready when the other volumes were backed up';
 }
 
-/** What the run does now, for people. */
+/** Describes what the run is currently doing. */
 export function activityText(state: ClusterState, run: BackupRun, now: number): string {
   switch (run.step) {
     case 'open':

@@ -33,19 +33,19 @@ const task = (id: string, revision: number): AssignmentItem => ({
 });
 const items = (...list: AssignmentItem[]): Map<string, AssignmentItem> => new Map(list.map((i) => [i.id, i]));
 
-test('nothing before: everything is new', () => {
+test('includes everything when nothing was sent before', () => {
   const difference = diffAssignments(items(), items(lrp('a', 1), task('t', 1)));
   expect(difference.lrps).toHaveLength(1);
   expect(difference.tasks.map((t) => t.guid)).toEqual(['t']);
   expect(difference).toMatchObject({ gone: [], changed: true });
 });
 
-test('the same revisions: nothing is said', () => {
+test('is empty when the revisions are unchanged', () => {
   const difference = diffAssignments(items(lrp('a', 1), task('t', 1)), items(lrp('a', 1), task('t', 1)));
   expect(difference).toEqual({ lrps: [], tasks: [], gone: [], changed: false });
 });
 
-test('only what changed and what went is said', () => {
+test('includes only changed and removed assignments', () => {
   const before = items(lrp('a', 1), lrp('b', 1), task('t', 1), task('u', 1));
   const difference = diffAssignments(before, items(lrp('a', 1), task('t', 2), lrp('c', 1)));
   expect(difference.lrps).toHaveLength(1);
@@ -58,7 +58,7 @@ test.each([
   [{ desired: { ...desired, generation: 2 } }, true],
   [{ desired: { ...desired, epoch: 'other' } }, true],
   [{ secretsStamp: 'new' }, true],
-])('with the same record, only another definition or secret is news: %#', (change, changed) => {
+])('resends an unchanged record only if its definition or secrets changed: %#', (change, changed) => {
   const after = { id: 'a', key: '/actual/a', revision: 1, lrp: { actual: claimed(), desired, ...change } };
   expect(diffAssignments(items(lrp('a', 1)), items(after)).changed).toBe(changed);
 });

@@ -1,22 +1,22 @@
-/** The difference between what a cell was told last and what it must know now. */
+/** Diffs a cell's current assignments against those last sent to it. */
 
 import type { AssignmentItem } from '../../../api/cells/assignment-item.ts';
 import { type AssignedLrp, isSameHostname } from '../../../api/cells/cell-protocol.ts';
 import { definitionOf } from '../../../model/desired-lrp.ts';
 import type { Task } from '../../../model/task.ts';
 
-/** What a cell was told last, by id. */
+/** The assignments last sent to a cell, by ID. */
 export type SentAssignments = ReadonlyMap<string, AssignmentItem>;
 
 export interface AssignmentDifference {
   readonly lrps: AssignedLrp[];
   readonly tasks: Task[];
   readonly gone: string[];
-  /** Whether there is anything to tell. */
+  /** Whether there is anything to send. */
   readonly changed: boolean;
 }
 
-/** What is new or changed in `wanted`, and what is only in `sent`. */
+/** Returns the items that are new or changed in `wanted`, and the IDs that are only in `sent`. */
 export function diffAssignments(sent: SentAssignments, wanted: SentAssignments): AssignmentDifference {
   const lrps: AssignedLrp[] = [];
   const tasks: Task[] = [];
@@ -30,8 +30,8 @@ export function diffAssignments(sent: SentAssignments, wanted: SentAssignments):
 }
 
 /**
- * The definition counts by its epoch and generation, not by its revision. So a new instance count does not cause a message
- * for each of 100,000 instances.
+ * Compares definitions by epoch and generation instead of revision, so scaling does not resend each of 100,000
+ * instances.
  */
 function isSame(told: AssignmentItem | undefined, item: AssignmentItem): boolean {
   if (told === item) return true;

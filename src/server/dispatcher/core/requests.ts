@@ -1,4 +1,4 @@
-/** The ids of the requests behind what a cell is told, for its log. */
+/** Returns the IDs of the API requests that caused these assignments, for the cell's log. */
 import type { Assignments } from '../../../api/cells/cell-protocol.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { Requests } from '../../../store/core/requests.ts';

@@ -172,7 +172,7 @@ describe('a lost primary', () => {
     expect([world.sealed.length, world.volume.home]).toEqual([1, home]);
   });
 
-  test('without a mirror in sync waits for a person, who can take the outdated one', async () => {
+  test('with no mirror in sync waits for an operator, who can take over the outdated one', async () => {
     const { world, app, home, mirror } = await MirrorWorld.paired();
     await world.request({ kind: 'unpair' });
     world.probe = 'nothing';
@@ -324,7 +324,7 @@ describe('after a change outside Skep', () => {
     },
   );
 
-  test.for([true, false])('an altered follower stops counting (primary host up: %s)', async (isUp) => {
+  test.for([true, false])('an altered follower is dropped (primary host up: %s)', async (isUp) => {
     const { world, app, home } = await MirrorWorld.paired();
     world.primary = { state: 'stopped' };
     world.follower = { phase: 'sealed', isAltered: true };

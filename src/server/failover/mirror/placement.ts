@@ -10,7 +10,7 @@ import type { ApiContext } from '../../context.ts';
 import { absenceMs } from '../../volumes/standby.ts';
 import { whyNoTarget, withEarlierStandbys } from '../../volumes/targets.ts';
 
-/** Each host that is asked whether it could run the service costs an auction. */
+/** Limited because checking whether a host could run the service takes an auction. */
 const askedHostsMax = 8;
 
 /** Why a host cannot hold a follower of the volume, as in "host b is down". */

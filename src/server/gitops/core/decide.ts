@@ -1,4 +1,4 @@
-/** What becomes of a commit. */
+/** Decides whether a commit is deployed, held for approval or rejected. */
 
 import type { ApplicationPlan } from '../../../api/applications/application-shapes.ts';
 import { someOf } from '../../../base/core/text.ts';
@@ -16,7 +16,7 @@ const volumeReasons: Record<ApplicationPlan['volumes'][number]['action'], string
   update: 'changes the standby or backup settings of volume',
 };
 
-/** Why a person must see the plan first. */
+/** Returns the reasons the plan needs manual approval. */
 function reasonsToWait({ services, volumes }: ApplicationPlan): string[] {
   const taskCopies = services.map(({ name }) => taskCopyName(name));
   return [
@@ -26,7 +26,7 @@ function reasonsToWait({ services, volumes }: ApplicationPlan): string[] {
         ...removesSidecars.map((sidecar) => `it removes service ${sidecar}`),
         ...leavesData,
         ...(deletes.length > 0 ? [`it starts ${name} without its data in ${deletes.join(', ')}`] : []),
-        // Its last run may have done a part of its work.
+        // The last run may have been partially applied.
         ...(differences.some(({ before, after }) => after === 'runs again' && before !== 'crashed')
           ? [`it reruns ${name}, whose last run did not complete`]
           : []),
@@ -51,7 +51,7 @@ export type CommitDecision =
 interface CommitFacts {
   readonly digest: string;
   readonly isRewritten: boolean;
-  /** The application runs, and no commit has described it yet. */
+  /** The application is running but has never been deployed from Git. */
   readonly isFirst: boolean;
   /** A sentence for each value or file that would be lost. */
   readonly dropped: readonly string[];
@@ -85,19 +85,22 @@ export function decideCommit(
   };
 }
 
-/** A removal or a route cannot be tried on a copy, and a rehearsal pauses the real services. */
+/**
+ * Removals and route changes are not rehearsed: they cannot be tested on a copy, and a rehearsal pauses the real
+ * services.
+ */
 export const needsRehearsal = ({ rehearse }: Pick<Follow, 'rehearse'>, plan: ApplicationPlan): boolean =>
   rehearse &&
   (plan.secrets.length > 0 || plan.services.some(({ action }) => action !== 'keep' && action !== 'remove'));
 
 /**
- * A commit that describes the same application as the one before shares its fate. So a commit for another application
- * takes back no change by hand, and does not repeat a failure.
+ * A commit that leaves the application unchanged inherits the previous commit's state. Unrelated commits therefore
+ * neither revert manual changes nor retry a failure.
  */
 export const isNoNews = ({ isDue, head }: Pick<Follow, 'isDue' | 'head'>, digest: string): boolean =>
   !isDue && head?.digest === digest && ['applied', 'failed', 'waiting'].includes(head.state);
 
-/** What has become of the apply of a commit. `lost`: the leader died before it was stored. */
+/** Returns the outcome of a commit's deployment. `lost` means the leader died before storing it. */
 export function outcomeOf(
   { commit, revision }: Head,
   application: Application | undefined,
@@ -111,7 +114,10 @@ export function outcomeOf(
 
 export const retryMaxMs = 15 * 60_000;
 
-/** A failure that lasts is asked about less often. The first minutes are quick, because somebody may be adding the key. */
+/**
+ * Returns the poll interval, backing off while a failure persists. Early retries are quick because the user may be
+ * adding the deploy key.
+ */
 export function pauseMsOf({ everyMs, failure }: Pick<Follow, 'everyMs' | 'failure'>, now: number): number {
   if (failure === undefined) return everyMs;
   return Math.min(Math.max(Math.min(everyMs, 15_000), (now - failure.since) / 4), retryMaxMs);

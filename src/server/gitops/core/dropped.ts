@@ -1,4 +1,7 @@
-/** What runs and a commit lacks, because git ignores it or has lost it. A person must agree to that. */
+/**
+ * Finds values and files that the running application has but a commit lacks, for example because Git ignores them.
+ * Dropping them needs approval.
+ */
 import type { CheckoutAnswer } from '../../../api/gitops/checkout.ts';
 import { someOf } from '../../../base/core/text.ts';
 import type { ApplicationSpec } from '../../../model/application.ts';
@@ -12,7 +15,7 @@ import type { ClusterState } from '../../../store/core/state.ts';
 
 type Container = Pick<DesiredLrpSpec, 'image' | 'env' | 'secrets' | 'files' | 'mounts' | 'tmpfs'>;
 
-/** By the name of their service in the file. */
+/** Returns the containers, keyed by Compose service name. */
 const containersIn = (services: ApplicationSpec['services']): Map<string, Container> =>
   new Map(
     services.flatMap(({ name, lrp }): [string, Container][] => [
@@ -24,7 +27,7 @@ const containersIn = (services: ApplicationSpec['services']): Map<string, Contai
     ]),
   );
 
-/** No commit has been applied since the following began. */
+/** True if no commit has been deployed since tracking began. */
 export const isBeginning = ({ baseline, current }: Follow): boolean => (baseline ?? current) === undefined;
 
 function hasUpByHand(state: ClusterState, { name, baseline }: Follow): boolean {
@@ -32,7 +35,7 @@ function hasUpByHand(state: ClusterState, { name, baseline }: Follow): boolean {
   return number > (baseline?.revision ?? 0) && (commit ?? from) === undefined;
 }
 
-/** @param earlier the last revision. It counts for a service that does not run */
+/** @param earlier the last revision, used for services that are not running */
 export function droppedBy(
   state: ClusterState,
   follow: Follow,
@@ -45,7 +48,7 @@ export function droppedBy(
   }));
   const wanted = containersIn(spec?.services ?? []);
   const isFirst = isBeginning(follow);
-  // Between two commits, a value goes because somebody has removed its line.
+  // A value that disappears between two commits was removed on purpose.
   const isFromPerson = isFirst || hasUpByHand(state, follow);
   return [...containersIn(ran)].flatMap(([name, before]) => {
     const after = wanted.get(name);
@@ -82,7 +85,7 @@ const lostSecrets = (state: ClusterState, { secrets }: Container, after: Contain
     )
     .map(({ env, ref, name }) => env ?? ref ?? name);
 
-/** The mount of a missing file becomes an empty volume, or empty memory. */
+/** Mounting a missing file results in an empty volume or tmpfs. */
 function vanishedFiles(before: Container, { mounts = [], tmpfs = [] }: Container): string[] {
   const paths = usesOf(before).map(({ path }) => path);
   return [...mounts.filter(({ kind }) => kind === 'volume'), ...tmpfs]

@@ -1,4 +1,4 @@
-/** What git, ssh and curl say, as one line with what to do. */
+/** Turns git, ssh and curl errors into one-line messages with a suggested fix. */
 import { cleanLine } from '../../../base/core/clean-text.ts';
 
 export const movedText = (url = 'its new URL'): string =>
@@ -48,6 +48,6 @@ export function gitReason(stderr: string): string {
   );
 }
 
-/** The limits on the size of a file and on memory end a program of git in these ways. */
+/** Matches the errors that git prints when it hits the file size or memory limit. */
 export const isOverLimit = (stderr: string): boolean =>
   /File too large|died of signal 25|out of memory|Cannot allocate memory/i.test(stderr);

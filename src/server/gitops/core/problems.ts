@@ -1,4 +1,4 @@
-/** The problems of followed repositories. */
+/** Reports problems with Git deployments. */
 
 import { awaitsRehearsal, headNews, pauseText } from '../../../api/gitops/follow-text.ts';
 import { type FoundProblem, problem } from '../../../api/status/problem.ts';
@@ -7,7 +7,7 @@ import type { Follow } from '../../../model/follow.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 
-/** Git servers restart, and lines drop. */
+/** Hides transient failures, such as a Git server restart or a network outage. */
 export const failureShownAfterMs = 5 * 60_000;
 
 export const followProblems = ({ follows }: Pick<ClusterState, 'follows'>, now: Millis): FoundProblem[] =>

@@ -1,4 +1,4 @@
-/** A followed repository as people see it, with what they have changed by hand. */
+/** Builds the API view of a tracked repository, including manual changes to its application. */
 import type { FollowView } from '../../../api/gitops/follow-shapes.ts';
 import { personOf } from '../../../api/status/event-text.ts';
 import { someOf } from '../../../base/core/text.ts';
@@ -23,7 +23,7 @@ function lrpsOf(state: ClusterState, { name, services }: Application): Map<strin
   );
 }
 
-/** What an LRP has beside its definition. Skep itself chooses the number of instances of some. */
+/** The LRP settings outside its definition. The instance count is ignored where Skep manages it. */
 const settingsOf = (lrp: DesiredLrp): Record<string, string> => ({
   instances: JSON.stringify(lrp.everyCell || (lrp.autoscale ?? lrp.instances)),
   'ports or names': JSON.stringify(lrp.service ?? null),
@@ -53,7 +53,7 @@ export function baselineOf(state: ClusterState, application: Application): Basel
 
 const byText = (actor: string | undefined): string => (actor ? ` (${personOf(actor)})` : '');
 
-/** Passwords come from the cluster, so no commit takes a new one back. */
+/** Ignores secret versions. Secrets live in the cluster, so commits never revert them. */
 const unpinned = (lrp: DesiredLrp): DesiredLrp =>
   mapUses(lrp, (use, kind) => (kind === 'secret' ? { ...use, version: undefined } : use));
 
@@ -61,7 +61,7 @@ function serviceChanges(state: ClusterState, was: Baseline['services'][number], 
   if (lrp === undefined) return [`${was.name} removed`];
   if (lrp.epoch !== was.epoch) return [`${was.name} replaced`];
   const history = historyOf(state, lrp);
-  // No commit takes an automatic update back, so the comparison begins after it.
+  // Commits do not revert automatic updates, so start the comparison after them.
   const since = history
     .filter(({ number }) => number > was.definition && number <= lrp.generation)
     .toReversed();
@@ -99,14 +99,15 @@ function changesByHand(state: ClusterState, { name, baseline, head }: Follow): s
   ];
 }
 
-/** A commit takes over from no other change: nobody would have seen what it interrupts. */
+/** A commit never supersedes a change in progress, because no one has reviewed what it would interrupt. */
 export function isBusy(state: ClusterState, name: string): boolean {
   const application = state.applications.get(name)?.value;
   if (application === undefined) return false;
   const isUpdated = application.services.some(({ guid }) => {
     const rollout = activeRollout(state, guid);
     if (rollout === undefined || isDownSinceRestore(state, application, rollout)) return false;
-    // A restored update or restart may be stuck until its timeout, and whoever resumes following wants the commit.
+    // A restored update or restart may be stuck until it times out, and a user who resumes Git deployments wants the
+    // commit now.
     if (rollout.change === undefined) return rollout.at > (state.restored?.value.at ?? -Infinity);
     return rollout.change.pause?.problem?.code !== 'restored';
   });

@@ -1,4 +1,4 @@
-/** Fetches one commit, and writes its files so that no link leads outside. */
+/** Fetches a commit and checks it out, without creating symlinks that point outside the checkout. */
 import { createReadStream } from 'node:fs';
 import { mkdir, readFile, rm, symlink, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -38,14 +38,14 @@ export async function fetchHead(
   return { commit, subject: cleanLine(subject, 100) };
 }
 
-/** Most pushes bring a few commits, so it fetches the history in steps. */
+/** Whether `commit` descends from `since`. Deepens the fetch in steps, since most pushes have few commits. */
 export async function comesAfter(
   session: Session,
   source: Source,
   commit: string,
   since: string,
 ): Promise<boolean> {
-  // The commit names its parents, also when they were not fetched.
+  // A commit lists its parents even if they were not fetched.
   const [header = ''] = (await session.git(['cat-file', 'commit', commit])).split('\n\n');
   if (commit === since || header.split('\n').includes(`parent ${since}`)) return true;
   for (const depth of [20, 1_000]) {
@@ -68,7 +68,7 @@ const linkMaxBytes = 4_095;
 
 const lfsPointer = /^version https:\/\/git-lfs\S+\noid sha256:/;
 
-/** Returns the directory, and all links of the commit. One that leads outside stays a small file. */
+/** Returns the checkout directory and all of the commit's symlinks. Links that point outside it remain plain files. */
 export async function writeFiles(session: Session, commit: string) {
   const { folder, limits } = session;
   const listed = (await session.git(['ls-tree', '-r', '-t', '-l', '-z', commit])).split('\0').slice(0, -1);
@@ -81,14 +81,14 @@ export async function writeFiles(session: Session, commit: string) {
     throw session.tooLarge();
   const root = join(folder, 'files');
   await mkdir(join(folder, 'repository/info'), { recursive: true });
-  // These two would make files larger than the tree says.
+  // These attributes could expand files beyond their size in the tree.
   await session.write('repository/info/attributes', '* -ident -working-tree-encoding\n');
   await session.run(['mkdir', root], limits.readMs);
   await session.git([`--work-tree=${root}`, 'read-tree', '--reset', '-u', commit]);
   const links = new Map<string, string>();
   const encrypted: string[] = [];
   const unfetched = entries.flatMap(({ isSubmodule, path }) => (isSubmodule ? path : []));
-  // A name that is not UTF-8 cannot be named in a Compose file.
+  // Skip non-UTF-8 paths, which a Compose file cannot refer to.
   for (const { isLink, bytes, path } of entries.filter((one) => !one.path.includes('\ufffd'))) {
     if (isLink) {
       const target = bytes > linkMaxBytes ? '' : await readFile(join(root, path), 'utf8');
@@ -97,7 +97,7 @@ export async function writeFiles(session: Session, commit: string) {
       const beginning = await text(createReadStream(join(root, path), { end: 200 }));
       if (lfsPointer.test(beginning)) unfetched.push(path);
       if (beginning.startsWith('\0GITCRYPT\0')) encrypted.push(path);
-      // The digest of a directory has the time of a large file.
+      // Reset the mtime of large files, because it is part of the directory digest.
       if (bytes > secretMaxBytes) await utimes(join(root, path), 0, 0);
     }
   }

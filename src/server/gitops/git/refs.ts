@@ -1,4 +1,4 @@
-/** Asks a repository for the commit of a branch or a tag. It fetches nothing. */
+/** Resolves a remote branch or tag to a commit without fetching. */
 import { cleanLine } from '../../../base/core/clean-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { someOf } from '../../../base/core/text.ts';
@@ -12,7 +12,7 @@ export const refOf = ({ branch, isTag }: Source): string => `refs/${isTag ? 'tag
 export async function headOf(session: Session, source: Source): Promise<string> {
   await session.logIn(source);
   const ref = refOf(source);
-  // An annotated tag has an id of its own, and `^{}` stands for its commit.
+  // An annotated tag has its own ID. `^{}` dereferences it to the commit.
   const refs = await listRefs(session, source, [ref, `${ref}^{}`]);
   const commit = refs.get(`${ref}^{}`) ?? refs.get(ref);
   if (commit === undefined) throw new SkepError('ResourceNotFound', await missingText(session, source));
@@ -29,7 +29,10 @@ async function listRefs(session: Session, { url, isTag }: Source, refs: readonly
   return new Map([...listed.matchAll(/^(\w+)\t(.+)$/gm)].map(([, commit, ref = '']) => [ref, commit]));
 }
 
-/** Git names the target of a redirect only in its trace. Undefined: that is no repository, such as a login page. */
+/**
+ * Git shows a redirect's target only in its trace. Returns undefined if the target is not a repository, such as a login
+ * page.
+ */
 async function newUrlOf(session: Session, url: string, args: readonly string[]): Promise<string | undefined> {
   const script = 'GIT_TRACE_CURL=1 GIT_TRACE_CURL_NO_DATA=1 git "$@" 2>&1 | grep -i "header: location:" >&2';
   const { stderr } = await session.run(['sh', '-c', script, 'sh', ...args], session.limits.askMs);

@@ -1,4 +1,4 @@
-/** Runs git and ssh in a directory of their own, with limits, and with no setting of this host. */
+/** Runs git and ssh in a private directory, with resource limits and without the host's configuration. */
 import { writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { parseGitUrl } from '../../../api/gitops/git-url.ts';
@@ -15,7 +15,7 @@ export const gitLimits = {
   askMs: 30_000,
   fetchMs: 600_000,
   readMs: 120_000,
-  /** Of a download, and of the files of a commit. */
+  /** Maximum size of a download, and of a commit's files in total. */
   bytes: 128 * 2 ** 20,
   files: 50_000,
 };
@@ -24,9 +24,9 @@ export type GitLimits = typeof gitLimits;
 const outputMaxBytes = 32 * 2 ** 20;
 
 /**
- * `timeout` ends the program with its children, also when the agent is gone. A file that grows too large gives an error
- * in place of a signal. The agent's umask would hide mounted files from containers, and its rank with the kernel's
- * killer would sacrifice them.
+ * `timeout` kills the process and its children even if the agent has died. Ignoring XFSZ turns an oversized file into
+ * an error. The agent's umask would make mounted files unreadable in containers, and its OOM score would get containers
+ * killed first, so both are reset.
  */
 const limited = `umask 022; trap '' XFSZ; ulimit -f "$1"; [ "$3" != git ] || ulimit -v 1048576; shift
 { echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null; exec timeout -k 2 "$@"`;
@@ -51,10 +51,10 @@ const ssh = [
 
 const settings = {
   'core.hooksPath': '/dev/null',
-  // Links become small files. Only those that stay inside are made afterwards.
+  // Check out symlinks as plain files. Those that stay inside the checkout are created afterwards.
   'core.symlinks': 'false',
   'core.fsync': 'none',
-  // One pack, so that the limit on a file is the limit on the download.
+  // Keep a single pack file, so that the file size limit caps the download.
   'fetch.unpackLimit': '1',
   'fetch.fsckObjects': 'true',
   'fetch.fsck.zeroPaddedFilemode': 'ignore',
@@ -63,13 +63,13 @@ const settings = {
   'pack.threads': '1',
   'maintenance.auto': 'false',
   'gc.auto': '0',
-  // A redirect would lead the server and the token to an address that no admin has named.
+  // A redirect would send the request and its token to an address that no admin configured.
   'http.followRedirects': 'false',
   'http.lowSpeedLimit': '100',
   'http.lowSpeedTime': '60',
 };
 
-/** A private directory in memory, as containers get their secrets. */
+/** A private in-memory directory, like those used for container secrets. */
 export interface KeyDirectory {
   pathOf(owner: string, name: string): string;
   write(owner: string, name: string, content: Uint8Array): void;
@@ -96,13 +96,15 @@ export class Session {
     return writeFile(join(this.folder, name), text, { mode: 0o600 });
   }
 
-  /** Returns the path. A private key never reaches a disk. */
+  /** Stores a private key in memory, never on disk, and returns its path. */
   keep(name: string, text: string): string {
     this.#keys.write(basename(this.folder), name, Buffer.from(text));
     return this.#keys.pathOf(basename(this.folder), name);
   }
 
-  /** The key goes into a file, and the token into the environment. Everybody on a host can read a command line. */
+  /**
+   * Passes the key in a file and the token in the environment, because any user on the host can read a command line.
+   */
   async logIn({ url, key, token, hostKeys, ca }: Source): Promise<void> {
     await this.write('known_hosts', hostKeys.map((one) => `git-server ${one}\n`).join(''));
     if (ca !== undefined) await this.write('ca.pem', ca);
@@ -134,7 +136,7 @@ export class Session {
     };
   }
 
-  /** Throws only at the deadline, or for too much output. */
+  /** Throws on timeout or excess output, but not on a nonzero exit status. */
   async run(words: readonly string[], ms: number, more: Pick<ProgramOptions, 'input' | 'env'> = {}) {
     const chunks: Buffer[] = [];
     let bytes = 0;

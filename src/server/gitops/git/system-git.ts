@@ -1,4 +1,4 @@
-/** The host's git and OpenSSH. Each call works in a new directory, and leaves nothing behind. */
+/** Implements `Git` with the host's git and OpenSSH. Each call uses a temporary directory and cleans up afterwards. */
 import { createHash } from 'node:crypto';
 import { mkdir, mkdtemp, readFile, realpath, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -16,12 +16,12 @@ import { type GitLimits, gitLimits, type KeyDirectory, Session } from './session
 
 interface Reader {
   readonly file: string;
-  /** What it must read to start. */
+  /** Paths that the reader needs access to in order to start. */
   readonly code: readonly string[];
 }
 
 export interface SystemGitOptions {
-  /** Both are emptied at the start, because an agent that was killed leaves its work there. */
+  /** `folder` and `keys` are emptied at startup, in case a killed agent left files behind. */
   readonly folder: string;
   readonly keys: KeyDirectory;
   readonly clock: Clock;
@@ -29,7 +29,7 @@ export interface SystemGitOptions {
   readonly limits?: Partial<GitLimits>;
 }
 
-/** Each takes room on the disk. The leader's loop needs 8, and people who approve a commit the rest. */
+/** Limits concurrent reads, which use disk space. The leader loop needs 8; the rest are for approvals. */
 const readsMax = 12;
 
 export function systemGit({ folder, keys, clock, reader, limits }: SystemGitOptions): Git {
@@ -38,7 +38,7 @@ export function systemGit({ folder, keys, clock, reader, limits }: SystemGitOpti
     await rm(folder, { recursive: true, force: true });
   })().catch(() => undefined);
   let reads = 0;
-  /** One reader runs at a time, because each is a process of Node. */
+  /** Readers run one at a time, because each is a separate Node process. */
   let lastReader: Promise<unknown> = Promise.resolve();
   async function runInSession<T>(signal: AbortSignal, work: (session: Session) => Promise<T>): Promise<T> {
     await emptied;
@@ -74,7 +74,7 @@ export function systemGit({ folder, keys, clock, reader, limits }: SystemGitOpti
   };
 }
 
-/** Node lets this process read only its code and the checkout. It may write nothing and start nothing. */
+/** Parses the files in a Node process that may read only its own code and the checkout, and cannot write or spawn. */
 async function readFiles(
   session: Session,
   { file, code }: Reader,
@@ -87,7 +87,7 @@ async function readFiles(
   const { status, stderr, output } = await session
     .run(words, session.limits.readMs, { input, env: {} })
     .catch((error: unknown) => {
-      // Another try would hold up the readers of other applications again.
+      // Make the failure permanent, because a retry would block other applications' readers again.
       if (!(error instanceof SkepError) || error.code !== 'Timeout') throw error;
       throw new SkepError('TooLarge', `could not read the commit's files: ${error.message}`);
     });
@@ -122,7 +122,7 @@ async function hostKeysOf(session: Session, url: string) {
 }
 
 async function keyPair(session: Session, given: string | undefined, comment: string) {
-  // ssh refuses a key with the line ends of Windows, or without the last one.
+  // ssh rejects keys with CRLF line endings or no trailing newline.
   const kept = session.keep('given', `${(given ?? '').replaceAll('\r', '').trim()}\n`);
   const file = given === undefined ? join(dirname(kept), 'new') : kept;
   const keygen = (...args: string[]) =>

@@ -1,4 +1,4 @@
-/** Predicts when a disk will be full, from how full it was. */
+/** Predicts when a disk will be full from its usage history. */
 import type { Millis } from '../../../model/ids.ts';
 
 export const diskSampleMs = 5 * 60_000;
@@ -7,7 +7,7 @@ const hourMs = 3_600_000;
 export const diskSamplesMax = (48 * hourMs) / diskSampleMs;
 export const longestViewMs = 24 * hourMs;
 
-/** A short view finds a fast rise, and a long view a slow one. Each predicts only a few times its own length. */
+/** A short window detects fast growth, and a long one slow growth. Each looks ahead only a few times its own length. */
 const views = [
   { spanMs: hourMs, aheadMs: 4 * hourMs },
   { spanMs: 6 * hourMs, aheadMs: 24 * hourMs },
@@ -16,14 +16,13 @@ const views = [
 const parts = 4;
 /** Below this there is still time to see whether a rise continues. */
 const leastPercent = 70;
-/** A disk that fell by so much after a peak was cleaned up. */
+/** A drop of this size after a peak is treated as a cleanup. */
 const cleanedPercent = 2;
 
 /**
- * In how many ms the disk will be full. Undefined: not soon.
- *
- * @param samples in percent, the oldest first. NaN: the host did not report
- * @param wasFilling the last answer was a time. Then a slower rise is enough, so that the answer does not flap
+ * Returns the time until the disk is full, or undefined if that is not soon.
+ * @param samples usage in percent, oldest first, with NaN where the host did not report
+ * @param wasFilling the last call returned a time. Slower growth is then enough, to avoid flapping
  */
 export function fullIn(samples: readonly number[], wasFilling: boolean): Millis | undefined {
   const now = samples.at(-1) ?? Number.NaN;
@@ -33,14 +32,14 @@ export function fullIn(samples: readonly number[], wasFilling: boolean): Millis 
     if (rises === undefined) continue;
     const msAt = (rise: number) => (rise > 0 ? ((100 - now) / rise) * (spanMs / parts) : Infinity);
     const mean = rises.reduce((sum, rise) => sum + rise, 0) / rises.length;
-    // The smallest rise decides, so one or two large files are no trend.
+    // Use the smallest increase, so that one or two large files do not look like a trend.
     const isFilling = wasFilling ? msAt(mean) <= 2 * aheadMs : msAt(Math.min(...rises)) <= aheadMs;
     if (isFilling) return msAt(mean);
   }
   return undefined;
 }
 
-/** How the lowest value rose from each part of the view to the next. Files that come and go do not move it. */
+/** The increase in minimum usage between consecutive parts of the window. Temporary files do not affect the minimum. */
 function risesIn(samples: readonly number[], count: number): number[] | undefined {
   if (samples.length < count) return undefined;
   const [view, size] = [samples.slice(-count), count / parts];
@@ -51,7 +50,7 @@ function risesIn(samples: readonly number[], count: number): number[] | undefine
   return floors.slice(1).map((floor, before) => floor - (floors[before] ?? floor));
 }
 
-/** Whether it was about as full before, and then got room again. */
+/** Whether the disk was about this full before and was then cleaned up. */
 function wasCleanedAt(samples: readonly number[], percent: number): boolean {
   const peak = samples.findIndex((one) => one >= percent - 1);
   return samples.slice(peak).some((one) => one <= percent - 1 - cleanedPercent);

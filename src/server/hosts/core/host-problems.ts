@@ -1,4 +1,4 @@
-/** What hosts lack, such as space or memory. It is often the cause of the other problems. */
+/** Host problems, such as low disk space or memory. They often cause other problems. */
 
 import { diskBadPercent, diskWarnPercent } from '../../../api/cells/host-inspection.ts';
 import { type FoundProblem, problem, sharingLine, someNames } from '../../../api/status/problem.ts';
@@ -9,7 +9,7 @@ import { type HostProblem, type HostProblemCode, hostProblemCodes } from '../../
 
 const network = 'has a network problem';
 
-/** They follow the name of the host in the first line. */
+/** Shown after the host name in the summary line. */
 const shortWords: Readonly<Record<HostProblemCode | 'host.other', string>> = {
   'disk.full': 'disk full',
   'disk.files': 'disk full',
@@ -34,7 +34,7 @@ const shortWords: Readonly<Record<HostProblemCode | 'host.other', string>> = {
   'host.other': 'needs attention',
 };
 
-/** What tells two problems of one host and code apart. It must not change while the problem lasts. */
+/** Distinguishes problems with the same host and code. It must not change while the problem lasts. */
 function partOf(code: keyof typeof shortWords, problem: HostProblem): string | number | undefined {
   if (code === 'host.other') return problem.code;
   if (code === 'network.port' || code === 'network.route-port') return problem.figure;
@@ -43,7 +43,7 @@ function partOf(code: keyof typeof shortWords, problem: HostProblem): string | n
     : problem.path;
 }
 
-/** Hosts with the same trouble share a PROBLEM line. */
+/** Hosts with the same problem share a PROBLEM line. */
 export function hostProblems(hosts: readonly UnhealthyHost[]): FoundProblem[] {
   const all = hosts.flatMap(({ host, troubles }) =>
     troubles.map((trouble) => ({ host, trouble, ...hostProblemText(trouble) })),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type HostFacts, survivalOf } from './survival.ts';
 
-/** A capital letter is a server that is silent. */
+/** An uppercase letter is an unreachable server. */
 const voters = (names: string) =>
   names.split('').map((name) => ({ server: name.toLowerCase(), isReachable: name === name.toLowerCase() }));
 const edge = { isEdge: false, others: 0, held: [], hasPublicAddress: false };
@@ -21,11 +21,11 @@ test.each([
   ['ab', /one of only two servers/],
   ['abC', /quorum would be lost without this host and c/],
   ['abcDE', /quorum would be lost without this host and d, e/],
-])('the servers %s without a', (names, said) => {
+])('assesses the risk to quorum when servers %s lose host a', (names, said) => {
   expect(risks({ voters: voters(names) })).toMatch(said);
 });
 
-test('an LRP that cannot move runs with fewer instances, pauses for its volume, or forbids the reboot', () => {
+test('an unmovable LRP runs with fewer instances, pauses for its volume or blocks the reboot', () => {
   const stayer = { here: 1, elsewhere: 0, volumes: [], why: 'no room' };
   const found = of({
     stayers: [
@@ -50,6 +50,6 @@ test.each([
   [{ isEdge: true, others: 1 }, /^$/],
   [{ isEdge: true, others: 1, held: [{ address: '10.0.0.9', hasHeir: true }] }, /^$/],
   [{ isEdge: true, others: 1, held: [{ address: '10.0.0.9', hasHeir: false }] }, /floating IP 10.0.0.9/],
-])('an edge host: %j', (change, said) => {
+])('assesses the risks for an edge host: %j', (change, said) => {
   expect(risks({ edge: { ...edge, ...change } })).toMatch(said);
 });

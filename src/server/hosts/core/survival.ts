@@ -1,17 +1,17 @@
-/** What survives while one host is off: the majority of the servers, each LRP, and the routes. */
+/** Assesses whether quorum, each LRP and the routes survive while one host is down. */
 import type { Obstacle, RebootPlan } from '../../../api/hosts/upkeep-routes.ts';
 import { plural, someOf } from '../../../base/core/text.ts';
 import { majorityOf, type Voter } from '../../../model/quorum.ts';
 
-/** An LRP with ready instances on the host that find no other place. */
+/** An LRP with ready instances on the host that cannot be placed elsewhere. */
 export interface UnmovableLrp {
   readonly guid: string;
   readonly here: number;
-  /** Its instances that are ready on other hosts, or will be. */
+  /** Number of instances that are, or will be, ready on other hosts. */
   readonly elsewhere: number;
-  /** Those of its volumes whose home the host is. */
+  /** The LRP's volumes that live on this host. */
   readonly volumes: readonly string[];
-  /** Why they cannot move. */
+  /** Why the instances cannot move. */
   readonly why: string;
 }
 
@@ -20,7 +20,7 @@ export interface EdgeFacts {
   readonly isEdge: boolean;
   /** How many other edge hosts are present. */
   readonly others: number;
-  /** The public addresses that it holds, and whether another host is ready for each. */
+  /** The host's floating IPs, and whether another host is ready to take over each. */
   readonly held: readonly { readonly address: string; readonly hasHeir: boolean }[];
   readonly hasPublicAddress: boolean;
 }

@@ -93,7 +93,7 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
   expect(outlookOf({ ...nothing, silent: [], ...facts }).warnings).toEqual(warnings);
 });
 
-test('the folders of all images that run are named once', () => {
+test('lists each VOLUME of the running images once', () => {
   const running = [has('1', { volumes: ['/data'] }), undefined, has('2', { volumes: ['/data', '/conf'] })];
   const facts = { guid: 'web', after: pinned, held: held({}), found: undefined, running, platforms: [x64] };
   expect(outlookOf({ ...facts, silent: [] })).toEqual({ warnings: [], deletes: ['/conf', '/data'] });

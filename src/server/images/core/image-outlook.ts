@@ -1,4 +1,4 @@
-/** What the answers of cells and registries about an image mean: which digest to pin, and what a plan warns of. */
+/** Interprets cell and registry responses about an image: which digest to pin and what a plan should warn about. */
 
 import { uncheckedImageText } from '../../../api/images/image-copies.ts';
 import type { HeldImage, Platform, RegistryImage } from '../../../api/images/image-shapes.ts';
@@ -7,13 +7,13 @@ import type { Defined } from '../../../model/definition.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { fullImageName, isBuiltName } from '../../../model/image-name.ts';
 
-/** What each cell that answered has under a name. */
+/** The image that each responding cell has under a given name. */
 export type Held = ReadonlyMap<CellId, HeldImage | undefined>;
 
-/** What the registry has under a name, or why nobody knows. */
+/** The registry's image for a name, or the reason the lookup failed. */
 export type InRegistry = RegistryImage | { readonly reason: string; readonly isUnanswered?: true };
 
-/** Somebody loaded or built the image on a host, so its name is about that one and not about a registry. */
+/** True if the image was built or loaded on a host, in which case its name does not refer to a registry. */
 export function isOnlyOnHosts(held: Held): boolean {
   return [...held.values()].some((image) => image?.isFromRegistry === false);
 }
@@ -21,11 +21,10 @@ export function isOnlyOnHosts(held: Held): boolean {
 type Named = Pick<Defined, 'image' | 'imageDigest'>;
 
 /**
- * The digest to pin. Undefined: the name is kept.
+ * Returns the digest to pin, or undefined to leave the name unpinned.
  *
- * @param before what the LRP should run so far. If nobody knows what its name means now, it keeps its image
- *
- * @param found undefined: no registry was asked, because the image is only on hosts
+ * @param before the LRP's current image, whose digest is kept if the same name cannot be resolved
+ * @param found undefined if the image exists only on hosts, so no registry was queried
  */
 export function digestToPin(
   image: string,
@@ -41,23 +40,23 @@ export function digestToPin(
 export interface ImageOutlook {
   /** One sentence each. */
   readonly warnings: readonly string[];
-  /** The `VOLUME`s of the images that run. */
+  /** The `VOLUME`s of the running images. */
   readonly deletes: readonly string[];
 }
 
 export interface OutlookFacts {
   readonly guid: string;
-  /** What is to run. */
+  /** The image to deploy. */
   readonly after: Named;
-  /** Only asked when no digest is pinned. */
+  /** Queried only when no digest is pinned. */
   readonly held: Held;
   /** The hosts that are missing from `held` because they did not respond. */
   readonly silent: readonly CellId[];
-  /** Undefined: nobody asked. */
+  /** Undefined if no registry was queried. */
   readonly found: InRegistry | undefined;
-  /** What the cells with instances run. Undefined: the cell did not answer. */
+  /** The image on each cell that runs an instance, or undefined if the cell did not respond. */
   readonly running: readonly (HeldImage | undefined)[];
-  /** Of all cells. */
+  /** The platforms of all cells. */
   readonly platforms: readonly Platform[];
 }
 
@@ -79,14 +78,14 @@ export function outlookOf(facts: OutlookFacts): ImageOutlook {
   };
 }
 
-/** More cells than this are only counted. */
+/** Maximum number of cells to list by name. */
 const namedCells = 5;
 
 function differing({ after, held }: OutlookFacts): string | undefined {
   const having = [...held].flatMap(([cellId, image]) =>
     image === undefined ? [] : [{ cellId, id: image.id, fingerprint: image.fingerprint }],
   );
-  // Engines with another kind of store give the same image another id.
+  // Different image stores give the same image different IDs.
   const fingerprints = new Map(
     having.filter((one) => one.fingerprint).map((one) => [one.id, one.fingerprint]),
   );

@@ -27,7 +27,7 @@ test.each<[Partial<SinkCell>, string[]]>([
     ],
   ],
   [{ deleted: { count: 1, at: now - 3_600_000 } }, []],
-])('a cell with %j', (cell, expected) => {
+])('derives sink problems from a cell with %j', (cell, expected) => {
   const cells: SinkCell[] = [
     { cellId: 'a', state: 'ok', ...cell },
     { cellId: 'b', state: 'ok', behindMs: 0 },

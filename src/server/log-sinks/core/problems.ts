@@ -1,4 +1,4 @@
-/** The problems of sinks. */
+/** Reports problems with log sinks. */
 
 import type { SinkView } from '../../../api/log-sinks/sink-routes.ts';
 import { cellsText, lossesOf, olderText } from '../../../api/log-sinks/sink-text.ts';
@@ -8,13 +8,13 @@ import { spanOf } from '../../../base/core/words.ts';
 import type { Millis } from '../../../model/ids.ts';
 
 export const behindMaxMs = 15 * 60_000;
-/** Nothing brings lost lines back, so their problem ends by itself. */
+/** Lost lines cannot be recovered, so the problem simply expires. */
 const lossShownMs = 60 * 60_000;
 
 export const sinkProblems = (sinks: readonly SinkView[], now: Millis): FoundProblem[] =>
   sinks.flatMap((sink) => [...failing(sink), ...losses(sink, now), ...older(sink)]);
 
-/** A sink that catches up after a failure has the same problem, so it causes no second alert. */
+/** Failing and lagging share one problem code, so catching up after a failure raises no second alert. */
 function failing({ name, shown, cells }: SinkView): FoundProblem[] {
   const broken = cells.filter(({ failure }) => failure?.isLasting);
   const [first] = broken.flatMap(({ failure }) => failure ?? []).sort((a, b) => a.since - b.since);

@@ -1,4 +1,4 @@
-/** How each sink fares, from its record and the reports of the cells. */
+/** Derives each sink's status from its record and the cells' reports. */
 import type { SinkReport } from '../../../api/log-sinks/sink-protocol.ts';
 import type { SinkCell, SinkView } from '../../../api/log-sinks/sink-routes.ts';
 import { capabilities, cellKnows } from '../../../model/capabilities.ts';

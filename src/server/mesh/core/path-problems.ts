@@ -73,10 +73,10 @@ function ofHost(map: PathMap, name: string, broken: readonly MeshPath[]): FoundP
   ];
 }
 
-/** For each host, those that get no answer from it. Undefined: all of them. */
+/** For each host, the hosts that cannot reach it. Undefined means all of them. */
 export type Unreached = ReadonlyMap<CellId, readonly CellId[] | undefined>;
 
-/** A host whose own tunnel is down or blocked gets no answers. That is not the fault of those it asks. */
+/** Ignores reports from hosts whose own tunnel is down or blocked, since the fault is not with their peers. */
 export function withoutCutOffAskers(map: PathMap, unreached: Unreached): Unreached {
   const isSound = (name: CellId): boolean => (map.downOf(name) ?? map.blockOf(name)) === undefined;
   const left = [...unreached].map(([host, askers]) => [host, askers?.filter(isSound)] as const);

@@ -1,9 +1,9 @@
-/** The paths over which connections come to some hosts, as steps of `skep why`. */
+/** Describes the mesh paths to a set of hosts as steps for `skep why`. */
 import type { MeshPath } from '../../../api/mesh/path-routes.ts';
 import { fewPaths, morePathsText, pathSeverity, pathText } from '../../../api/mesh/path-text.ts';
 import type { TraceStep } from '../../../api/networking/service-shapes.ts';
 
-/** @param from the hosts where connections begin */
+/** @param from the hosts where connections originate */
 export function pathSteps(
   all: readonly MeshPath[],
   from: ReadonlySet<string>,

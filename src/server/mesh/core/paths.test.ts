@@ -5,7 +5,7 @@ import type { CellId } from '../../../model/ids.ts';
 import { pathProblems, withoutCutOffAskers } from './path-problems.ts';
 import { pathSteps } from './path-steps.ts';
 
-test('each two hosts have one path', () => {
+test('lists one path per pair of hosts', () => {
   expect(pathMap().all().map(pathText)).toEqual([
     'h1 - h2: direct, <1 ms, last handshake 42 s ago',
     'h1 - h3: direct, 61 ms, last handshake 42 s ago',
@@ -47,13 +47,13 @@ test.each<[string, MeshFixture, string[]]>([
   expect(found.map(({ severity, code, subject }) => `${severity} ${code} ${subject}`)).toEqual(expected);
 });
 
-test('a blocked port is named with what to do', () => {
+test('reports a blocked port with a fix', () => {
   expect(pathProblems(pathMap({ paths: cutH2 }), new Set())[0]?.lines.join()).toMatch(
     /^h2 is unreachable at 203.0.113.2:7403 from h1, h3, h4: UDP port 7403 is blocked.*; open UDP port 7403/,
   );
 });
 
-test('a host with a blocked port puts no blame on those that it does not reach', () => {
+test('does not blame the peers of a host with a blocked port', () => {
   const [h1, h2, h3, h4] = ['h1', 'h2', 'h3', 'h4'] as [CellId, CellId, CellId, CellId];
   const unreached = new Map([
     [h1, [h2]],
@@ -71,13 +71,13 @@ test('servers that need a relay get a warning', () => {
   expect(pathProblems(pathMap(), new Set(['h3', 'h4']))).toMatchObject([{ code: 'mesh.servers' }]);
 });
 
-test('the old report of a dead host does not make its paths look good', () => {
+test("a dead host's stale report does not make its paths look healthy", () => {
   expect(pathMap({ paths: lostH2 }).all()[0]).toMatchObject({ hosts: ['h1', 'h2'], state: 'broken' });
   const old = { ageMs: 60_000 };
   expect(pathMap({ hosts: { h1: old, h2: old } }).all()[0]).toMatchObject({ state: 'unknown' });
 });
 
-test('only a direct path that carries large packets has a round trip for the choice of servers', () => {
+test('directMs returns a round-trip time only for direct paths that carry large packets', () => {
   const map = pathMap({ paths: { 'h2>h4': { largestPacket: 1200 } } });
   expect([map.directMs('h3', 'h1'), map.directMs('h3', 'h4'), map.directMs('h2', 'h4')]).toEqual([
     61,
@@ -86,7 +86,7 @@ test('only a direct path that carries large packets has a round trip for the cho
   ]);
 });
 
-test('a connection is followed over the paths that it takes', () => {
+test('traces a connection over the paths it uses', () => {
   const all = pathMap({ paths: { 'h3 h4': noAnswer } }).all();
   expect(pathSteps(all, new Set(['h1', 'h3']), new Set(['h4']))).toMatchObject([
     { ok: true, text: expect.stringContaining('h1 - h4: direct') },

@@ -1,4 +1,4 @@
-/** Joins what the two ends of each path report, and says whose fault a missing direct path is. */
+/** Combines the reports from both ends of each path, and diagnoses why a direct path is missing. */
 import { type HeardReport, type PeerReport, reportFreshMs } from '../../../api/mesh/mesh-report.ts';
 import type { MeshPath } from '../../../api/mesh/path-routes.ts';
 import { isNarrow } from '../../../api/mesh/path-text.ts';
@@ -13,7 +13,7 @@ type Host = Pick<MeshHost, 'name' | 'endpoint'>;
 const overheadBytes = 80;
 
 export class PathMap {
-  /** In the order of their names. */
+  /** Sorted by name. */
   readonly hosts: readonly Host[];
   readonly #reports: ReadonlyMap<string, HeardReport>;
   readonly #peers = new Map<string, ReadonlyMap<string, PeerReport>>();
@@ -40,7 +40,7 @@ export class PathMap {
     return this.#blocked.get(name);
   }
 
-  /** For 25 s after its death, a host's last report still counts. So only what both ends say is a finding. */
+  /** A dead host's last report stays fresh for 25 s, so a finding needs both ends to agree. */
   bothSay(a: string, b: string, test: (end: PeerReport) => boolean): boolean {
     const ends = this.#ends(a, b);
     return ends.length === 2 && ends.every(test);
@@ -57,7 +57,7 @@ export class PathMap {
     return this.bothSay(a, b, isGood) ? (least(this.#ends(a, b), 'roundTripMs') ?? 0) : undefined;
   }
 
-  /** The age of the handshake is that of now. */
+  /** Returns both ends' reports, with handshake ages adjusted to now. */
   #ends(a: string, b: string): PeerReport[] {
     const end = (from: string, to: string): PeerReport[] => {
       const said = this.#peers.get(from)?.get(to);
@@ -87,7 +87,7 @@ export class PathMap {
       largestPacket: least(ends, 'largestPacket'),
     };
     if (isNarrow(path)) return { ...path, fault: tooNarrow(path) };
-    // Two hosts behind NAT need no excuse for a relay.
+    // A relay is expected between two hosts behind NAT, so it is not a fault.
     return via !== undefined && (a.endpoint ?? b.endpoint) ? { ...path, fault: this.#ofHosts(a, b) } : path;
   }
 
@@ -128,7 +128,7 @@ export class PathMap {
         hint: `allow outbound UDP from ${name} to ${someNames(missing.flatMap((other) => other.endpoint ?? []))}`,
       };
     }
-    // A host that reaches nobody says nothing about an endpoint that others reach.
+    // Ignore reports from fully isolated hosts about an endpoint that others can reach.
     const askers = missing.filter(
       (other) => this.reportOf(other.name)?.driver && (isAlone || !this.#alone.has(other.name)),
     );

@@ -4,7 +4,7 @@ import { type HeardReport, type PeerReport, reportFreshMs } from '../../../api/m
 import { splitPort } from '../../../model/address.ts';
 import type { MeshHost } from '../../../model/mesh.ts';
 
-/** Works out once what is the same for all hosts that ask. */
+/** Precomputes the parts shared by all requesting hosts. */
 export function peerViewsOf(
   hosts: readonly MeshHost[],
   reports: ReadonlyMap<string, HeardReport>,

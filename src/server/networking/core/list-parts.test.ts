@@ -31,11 +31,11 @@ const messagesOf = (difference: ListDifference, full = true): ServicesMessage[] 
 const sizeOf = ({ services, changes = [] }: ServicesMessage): number =>
   [...services, ...changes].reduce((sum, { instances }) => sum + instances.length, 0);
 
-test('an empty list is one message, which ends it', () => {
+test('sends an empty list as a single final message', () => {
   expect(messagesOf(nothing)).toEqual([{ type: 'services', ...head, last: true, services: [], gone: [] }]);
 });
 
-test('long lists and large LRPs come in parts, and a cell has all of it after the last one', () => {
+test('splits long lists and large LRPs into parts that a cell reassembles', () => {
   const services = [service('big', 1_234), ...Array.from({ length: 600 }, (_, n) => service(`s${n}`, 3))];
   const cells = [{ cell: 'cell-1' as CellId, address: '10.0.0.1' }];
   const messages = messagesOf({ ...nothing, services, cells });

@@ -1,4 +1,4 @@
-/** Divides a list of services, or what changed in it, into messages that take a server and a cell a millisecond. */
+/** Splits a service list or diff into messages that each take about a millisecond to process. */
 
 import type {
   ChangedInstances,
@@ -10,7 +10,7 @@ import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 
 const instancesPerPart = 250;
 
-/** What a cell must hear. */
+/** The changes to send to a cell. */
 export interface ListDifference {
   readonly services: readonly ListedService[];
   readonly changes: readonly ChangedInstances[];
@@ -25,7 +25,7 @@ type Piece =
   | { readonly kind: 'service'; readonly value: ListedService }
   | { readonly kind: 'change'; readonly value: ChangedInstances };
 
-/** The texts of the messages, one in each step. Only the last one ends the list. */
+/** Serializes the messages, one per step. Only the final message has `last` set. */
 export function* listTexts(head: ListHead, difference: ListDifference): Generator<void, string[]> {
   const { gone, cells, goneCells } = difference;
   const first: ServicesMessage = {

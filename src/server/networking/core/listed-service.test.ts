@@ -12,7 +12,7 @@ const netInfo = {
 };
 const running = { state: 'RUNNING', cellId: 'cell-1', routable: true, netInfo } as const;
 
-test('a service has the name of its LRP, or its own', () => {
+test("a service uses its LRP's name unless it has its own", () => {
   const plain = buildDesired({ guid: 'Web', domain: 'shop' });
   expect(listedHead(plain, service)).toEqual({
     guid: 'Web',
@@ -27,7 +27,7 @@ test('a service has the name of its LRP, or its own', () => {
   expect([removed.names, removed.publish]).toEqual([[], undefined]);
 });
 
-test('both kinds of ports are listed, and the address of the instance', () => {
+test("lists mapped and exposed ports, and the instance's address", () => {
   const instances = ['198.19.1.2', '198.19.1.3'];
   expect(listedInstance(buildActual({ ...running, index: 1 }), { ...service, instances })).toEqual({
     index: 1,
@@ -51,6 +51,6 @@ test.each([
   ['must stop', { retire: { reason: 'scaled', since: 5 } }, false],
   ['starts', { state: 'CLAIMED' }, undefined],
   ['has crashed', { state: 'CRASHED' }, undefined],
-] as const)('an instance that %s', (_, change, ready) => {
+] as const)('lists the readiness of an instance that %s', (_, change, ready) => {
   expect(listedInstance(buildActual({ ...running, ...change }), service)?.ready).toBe(ready);
 });

@@ -1,4 +1,4 @@
-/** What cells are told of one LRP with an address. */
+/** Builds the service list entry for an LRP with an address. */
 
 import type { ListedInstance, ListedService } from '../../../api/networking/service-list.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
@@ -6,10 +6,10 @@ import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import { type PortAlias, tcpMappingOf } from '../../../model/port-alias.ts';
 import { type Service, serviceNames } from '../../../model/service.ts';
 
-/** Everything but its instances. */
+/** A listed service without its instances. */
 export type ServiceHead = Omit<ListedService, 'instances'>;
 
-/** Another LRP may take the names and ports of a removed one at once, although its instances still run. */
+/** A removed LRP releases its names and ports immediately, even while its instances are still running. */
 export function listedHead(lrp: DesiredLrp, { address }: Service): ServiceHead {
   const { guid, domain: application, service } = lrp;
   const isRemoved = lrp.removedAt !== undefined;
@@ -27,7 +27,7 @@ export function listedHead(lrp: DesiredLrp, { address }: Service): ServiceHead {
   };
 }
 
-/** Undefined: it does not run. */
+/** Returns undefined if the instance is not running. */
 export function listedInstance(
   lrp: ActualLrp,
   { instances = [] }: Service,

@@ -40,7 +40,7 @@ function trace(to: string, change: Partial<TraceFacts> = {}): string[] {
   return steps.map(({ ok, text, hint }) => `${ok ? 'ok' : 'no'} ${text}${hint ? ` | ${hint}` : ''}`);
 }
 
-test('a name leads to the instances that are ready', () => {
+test('traces a name to its ready instances', () => {
   expect(trace('db:5432')).toEqual([
     'ok db is service shop-db in application Shop, at 198.19.1.5',
     'ok containers in application Shop are allowed to connect',
@@ -68,7 +68,7 @@ test.each([
   expect(trace('db:5432', { listening: new Map([['i-0', listens]]) })[2]).toMatch(said);
 });
 
-test('the name of one instance means only this one', () => {
+test('an instance name resolves to only that instance', () => {
   expect(trace('0.db:5432')).toHaveLength(3);
   expect(trace('0.db.shop.skep.internal:5432')[0]).toContain('at 198.19.1.6');
   expect(trace('1.db:5432').at(-1)).toMatch(/^no shop-db\/1 on host-1 is running but not ready/);
@@ -121,18 +121,18 @@ test.each<[string, string, Partial<TraceFacts>, RegExp]>([
     { troubles: new Map([['host-9' as CellId, [{ code: 'network.off', reason: 'nft is not installed' }]]]) },
     /^no host-9: service networking is unavailable on this host: nft is not installed/,
   ],
-])('says where a connection ends: %s', (_what, to, change, expected) => {
+])('reports where a connection fails: %s', (_what, to, change, expected) => {
   expect(trace(to, change).some((line) => expected.test(line))).toBe(true);
 });
 
 test.each(['db', 'db:', 'db:0', 'db:70000', 'db:80/sctp', 'a b:80', ':80'])(
-  '%s is no name with a port',
+  'rejects %s as an invalid NAME:PORT',
   (text) => {
     expect(parseDialled(text)).toBeUndefined();
   },
 );
 
-test('an instance that is older than the service addresses of its host needs a restart', () => {
+test('an instance that started before its host had service addresses needs a restart', () => {
   const needs = (reason: string) => new Map([['host-0' as CellId, [{ code: 'network.restart', reason }]]]);
   const portless = { ...db, instances: [at(0, { ports: [] })] };
   expect(trace('db:5432', { services: [portless], troubles: needs('shop-db') }).slice(2)).toEqual([

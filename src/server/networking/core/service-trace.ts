@@ -1,4 +1,4 @@
-/** Follows a connection to a service: from the name that a program dials to the instances that may answer. */
+/** Traces a connection from the name that a program dials to the instances that can accept it. */
 
 import { networkOwners, withoutDockerParts } from '../../../api/networking/network-names.ts';
 import type { ListedInstance } from '../../../api/networking/service-list.ts';
@@ -17,7 +17,7 @@ export interface Dialled {
   readonly protocol: Protocol;
 }
 
-/** Undefined when it is no `NAME:PORT`. */
+/** Returns undefined if the text is not `NAME:PORT`. */
 export function parseDialled(text: string): Dialled | undefined {
   const [, name, port, protocol] = /^([a-zA-Z0-9._-]+):(\d{1,5})(?:\/(tcp|udp))?$/.exec(text) ?? [];
   const number = Number(port);
@@ -36,9 +36,9 @@ export interface TraceFacts {
   readonly lateCells: readonly CellId[];
   /** Cells whose hosts have no service addresses. Nothing routes to their instances. */
   readonly withoutAddresses: ReadonlySet<CellId>;
-  /** Hosts that do not answer their neighbours, each with those that say so. Undefined: all hosts avoid it. */
+  /** Unreachable hosts, each with the hosts that report it, or undefined if all hosts avoid it. */
   readonly unreached?: ReadonlyMap<CellId, readonly CellId[] | undefined> | undefined;
-  /** Where instances listen with the dialled protocol, by instance guid, as far as their cells have told. */
+  /** Listening addresses for the dialled protocol, by instance guid, where reported. */
   readonly listening: ReadonlyMap<string, readonly string[]>;
   readonly troubles: ReadonlyMap<CellId, readonly HostProblem[]>;
 }
@@ -66,11 +66,11 @@ const addressOf = ({ instances }: ServiceView, index: number): string | undefine
 
 interface Found {
   readonly service: ServiceView;
-  /** Only this instance. */
+  /** Set if the name refers to a single instance. */
   readonly index?: number;
 }
 
-/** In the same way as the name servers: a name of the own application, then a full one. */
+/** Resolves like the DNS servers: first within the caller's application, then as a fully qualified name. */
 export function findService(
   name: string,
   { services, from }: Pick<TraceFacts, 'services' | 'from'>,
@@ -198,14 +198,14 @@ export function instanceSteps(
     return [{ ok: false, text, hint: 'for details, log in to that host and run: skep doctor' }];
   }
   if (serving.length === 0) {
-    // Such an instance lacks the ports of its image, and `hostSteps` says why.
+    // An instance that needs a restart lacks its image's ports, which `hostSteps` explains.
     if (asked.some((one) => troubles?.get(one.cell)?.some((problem) => needsRestart(problem, guid))))
       return [];
     const ports = new Set(
       asked.flatMap((one) => one.ports.map((open) => `${open.containerPort}/${open.protocol}`)),
     );
     const missing = `${port}/${protocol}`;
-    // The next `skep up` would take a change by hand back.
+    // The next `skep up` would revert a manual change.
     const hint = guid.startsWith(`${application}_`)
       ? `add the port to the Compose file: expose: [${missing}]`
       : `skep update ${guid} --expose ${missing}`;
@@ -273,7 +273,7 @@ export function listenStep(
 const needsRestart = ({ code, reason }: HostProblem, guid: string): boolean =>
   code === 'network.restart' && reason === guid;
 
-/** What goes wrong on some hosts only. */
+/** Reports problems that affect only some hosts. */
 function hostSteps(service: ServiceView, { lateCells, troubles, services, from }: TraceFacts): TraceStep[] {
   const ends = [service, ...services.filter(({ application }) => application === from)];
   const steps: TraceStep[] = [];

@@ -1,17 +1,17 @@
-/** What the doctor and `skep why` say about the ports that hosts have tried. */
+/** Formats port test results for `skep doctor` and `skep why`. */
 import type { TraceStep } from '../../../api/networking/service-shapes.ts';
 import { type Check, check } from '../../../api/status/doctor-shapes.ts';
 import { plural, someOf } from '../../../base/core/text.ts';
 import type { NeededPort } from './needed-ports.ts';
 
 export interface TriedPort extends NeededPort {
-  /** '': a packet has arrived. */
+  /** Empty if a packet arrived. */
   readonly problem: string;
 }
 
 export interface Tries {
   readonly tried: readonly TriedPort[];
-  /** These cells have not answered, so their tries are missing. */
+  /** Cells that did not respond, so their results are missing. */
   readonly silent: readonly { readonly cellId: string; readonly why: string }[];
 }
 
@@ -42,7 +42,7 @@ function closedPorts(tried: readonly TriedPort[]): { port: TriedPort; text: stri
   });
 }
 
-/** @param server the one that has asked, with the port of its API */
+/** @param server the server that ran the test, with its API port */
 export function portChecks({ tried, silent }: Tries, server: { name: string; port: number }): Check[] {
   const closed = closedPorts(tried).map(({ port, text, hint }) =>
     check(`ports.${port.purpose}`, 'bad', `${text}. ${consequences[port.purpose]}`, hint),

@@ -29,7 +29,7 @@ function needed(state: ClusterState, routes = [route()]): NeededPort[] {
 const lines = (ports: readonly NeededPort[]): string[] =>
   ports.map(({ from, address, port, protocol }) => `${from.cellId} ${address}:${port}/${protocol}`);
 
-test('two hosts try the API, the ports of services in both directions, and the routes', () => {
+test('two hosts test the API port, service ports in both directions and route ports', () => {
   const between = (from: string, to: string) =>
     ['7454/tcp', '29999/tcp', '32767/tcp', '32767/udp'].map((port) => `${from} ${to}:${port}`);
   expect(lines(needed(stateOf([cell(1), cell(2)])))).toEqual([
@@ -45,11 +45,11 @@ test.each([
   ['alone', [cell(1)]],
   ['beside an older release', [cell(1), cell(2, { capabilities: {} })]],
   ['on loopback', [cell(1, { address: '127.0.0.1' }), cell(2, { address: '127.0.0.2' })]],
-])('a host that is %s tries nothing', (_name, cells) => {
+])('a host that is %s tests no ports', (_name, cells) => {
   expect(needed(stateOf(cells))).toEqual([]);
 });
 
-test('a mesh tries only outer addresses, and no host behind NAT', () => {
+test('a mesh tests only external addresses and skips hosts behind NAT', () => {
   const cells = [cell(1, { outerAddress: '203.0.113.1' }), cell(2)];
   expect(lines(needed(stateOf(cells, { h1: { endpoint: '203.0.113.1:7403' }, h2: {} })))).toEqual(
     [7400, 80, 443].map((port) => `h2 203.0.113.1:${port}/tcp`),
@@ -58,14 +58,14 @@ test('a mesh tries only outer addresses, and no host behind NAT', () => {
 });
 
 test.each([{ allowFrom: ['192.0.2.0/24'] }, { trustedProxies: ['192.0.2.0/24'] }])(
-  'a firewall may close a route with %o to the other hosts',
+  'skips a route with %o, which a firewall may block for other hosts',
   (more) => {
     const ports = needed(stateOf([cell(1), cell(2)]), [route(more)]);
     expect(ports.filter(({ purpose }) => purpose === 'routes')).toEqual([]);
   },
 );
 
-test('the tries of each host of a large cluster fit into one question', () => {
+test("each host's port tests fit in one request in a large cluster", () => {
   const cells = Array.from({ length: 200 }, (_, place) => cell(place + 1));
   const routes = cells.map((_, place) => route({ host: undefined, protocol: 'tcp', listen: 1_000 + place }));
   const byHost = Map.groupBy(needed(stateOf(cells), routes), ({ from }) => from.cellId);

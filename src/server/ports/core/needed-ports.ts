@@ -1,4 +1,4 @@
-/** Which ports the hosts of a cluster need from each other, and which host tries each. */
+/** Lists the ports that hosts must reach on each other, and which host tests each one. */
 import type { PortTry } from '../../../api/status/port-tries.ts';
 import { isLoopback, outerOf, splitPort } from '../../../model/address.ts';
 import { capabilities, cellKnows } from '../../../model/capabilities.ts';
@@ -18,14 +18,14 @@ export interface NeededPort extends PortTry {
   readonly label: string;
 }
 
-/** Nobody listens on these ports, so the rules of the other host note what arrives. */
+/** Nothing listens on these ports, so the target host's firewall rules record arriving packets. */
 export const isNoted = ({ purpose }: NeededPort): boolean => purpose === 'alive' || purpose === 'services';
 
-/** Each host tries each other one. With these limits, one question holds all tries of a host. */
+/** Every host tests every other. These limits keep a host's tests within one request. */
 export const hostsMax = 64;
 const routePortsMax = 64;
 
-/** The cells that can try ports. Edge hosts come first, so that they count in a large cluster too. */
+/** Returns the cells that can test ports. Edge hosts come first, so they are included even in a large cluster. */
 export function tryingCells(state: ClusterState): CellPresence[] {
   const edges = new Set(edgeHosts(state));
   const rank = ({ cellId }: CellPresence): string => `${edges.has(cellId) ? 0 : 1} ${cellId}`;
@@ -72,13 +72,13 @@ export function servicePorts(state: ClusterState, cells: readonly CellPresence[]
   );
 }
 
-/** One other host tries each edge host, because a TCP route passes each try on to an instance. */
+/** Only one host tests each edge host, because a TCP route forwards every probe to an instance. */
 export function routePorts(
   state: ClusterState,
   cells: readonly CellPresence[],
   routes: readonly RouteSpec[],
 ): NeededPort[] {
-  // A firewall may rightly let only a load balancer, a CDN or some clients in.
+  // A firewall may legitimately allow only a load balancer, a CDN or certain clients.
   if (state.edge.settings?.value.proxyFrom?.length) return [];
   const open = routes.filter((route) => route.trustedProxies === undefined && route.allowFrom === undefined);
   const ports = [...new Set(open.flatMap(edgePortsOf))].sort((a, b) => a - b).slice(0, routePortsMax);

@@ -6,7 +6,7 @@ const voters = (...answers: boolean[]) =>
   answers.map((isReachable, at) => ({ server: `h${at + 1}`, isReachable }));
 const removal = { server: 'h1', isLearner: false, force: false, isCovered: false };
 
-it('a mesh drops no server whose vote its own removal needs', () => {
+it('does not cut a server off from the mesh if its vote is needed to remove it', () => {
   for (const there of [voters(true, true), voters(true, true, true, false)])
     expect(() => refuseCuttingOff('h1', there)).toThrow('would lose quorum');
   for (const there of [voters(true, true, true), voters(false, true, true)])
@@ -38,11 +38,11 @@ describe('removing', () => {
     ['one of three with another host at hand', voters(true, true, true), { isCovered: true }],
     ['a learner', voters(true, true, true), { isLearner: true }],
     ['one of two', voters(true, true), {}],
-  ])('lets go %s', (_what, there, more) => {
+  ])('allows removing %s', (_what, there, more) => {
     expect(() => refuseRemoving({ ...removal, voters: there, ...more })).not.toThrow();
   });
 
-  it('never lets go what takes the majority, force or not', () => {
+  it('rejects a removal that would lose quorum, even with force', () => {
     const given = { ...removal, voters: voters(true, true, false), force: true, isCovered: true };
     expect(() => refuseRemoving(given)).toThrow(/quorum requires 2/);
   });
@@ -61,7 +61,7 @@ describe('adding', () => {
     expect(() => refuseAdding('h9', candidate, count)).toThrow(message);
   });
 
-  it('takes a host that can', () => expect(() => refuseAdding('h9', able, 3)).not.toThrow());
+  it('accepts an eligible host', () => expect(() => refuseAdding('h9', able, 3)).not.toThrow());
 });
 
 const change = { kind: 'add', server: 'h4', at: 0, by: 'automatic', reason: 'server 3 of 3' } as const;
@@ -71,7 +71,7 @@ it('changes one server at a time', () => {
   expect(() => refuseWhileChanging(undefined)).not.toThrow();
 });
 
-it('tells what is done and what comes', () => {
+it('describes the current, next and last server change', () => {
   const next = { text: 'h4 replaces h2', at: 400_000 };
   expect(quorumLine({ next }, 40_000)).toBe('h4 replaces h2 in 6 min');
   expect(quorumLine({ next }, 400_001)).toBe('h4 replaces h2 now');

@@ -1,4 +1,4 @@
-/** Which changes of the servers are refused, with the numbers and what to do. */
+/** Rejects unsafe changes to the set of servers, with the vote counts and a suggested fix. */
 import { SkepError } from '../../../base/core/errors.ts';
 import { defaults } from '../../../model/defaults.ts';
 import {
@@ -54,15 +54,13 @@ export interface Removal {
   readonly server: string;
   readonly voters: readonly Voter[];
   readonly isLearner: boolean;
-  /** Removes it even if the cluster then survives fewer losses. It never removes the majority. */
+  /** Allows a removal that lowers fault tolerance, but never one that loses quorum. */
   readonly force: boolean;
   /** Another host takes its place, or there are more servers than wanted. */
   readonly isCovered: boolean;
 }
 
-/**
- * Throws when no majority would be left. Without `force` it also throws when the cluster would survive fewer losses.
- */
+/** Throws if the removal would lose quorum or, without `force`, lower fault tolerance. */
 export function refuseRemoving({ server, voters, isLearner, force, isCovered }: Removal): void {
   if (isLearner) return;
   const { left, reachable, needed, isSafe } = withoutVoter(voters, server);
@@ -90,10 +88,10 @@ export function refuseRemoving({ server, voters, isLearner, force, isCovered }: 
   });
 }
 
-/** A mesh drops a revoked host at once. Throws when the others need its vote to remove it. */
+/** A mesh disconnects a revoked host immediately. Throws if its vote would still be needed to remove it. */
 export function refuseCuttingOff(server: string, voters: readonly Voter[]): void {
   const { reachable, isSafe } = withoutVoter(voters, server);
-  // `refuseRemoving` has the better reason for a removal that is not safe.
+  // Leave unsafe removals to `refuseRemoving`, which has a better error.
   if (!isSafe || reachable >= majorityOf(voters.length)) return;
   const message = `nothing was revoked: ${server} would be disconnected from the mesh immediately, and the cluster would lose quorum`;
   throw new SkepError('InsufficientResources', message, {
@@ -101,7 +99,7 @@ export function refuseCuttingOff(server: string, voters: readonly Voter[]): void
   });
 }
 
-/** How many more servers can fail while the rest is a majority. */
+/** How many more servers can fail without losing quorum. */
 function lossesNow(voters: readonly Voter[]): number {
   const reachable = voters.filter(({ isReachable }) => isReachable).length;
   return Math.max(0, reachable - majorityOf(voters.length));

@@ -8,7 +8,7 @@ import type { PlanRequest } from '../../applications/resolve-request.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import type { RestoredDefinition } from './saved-application.ts';
 
-/** An application with grants keeps to today's, so that a restore brings back no permission that was revoked. */
+/** Applies the application's current grants, so that a restore does not bring back a revoked permission. */
 export const deployerOf = ({ replica }: ApiContext, name: string, call: Call): Call =>
   replica.state.grants.has(name) ? asUserOf(name, call) : call;
 

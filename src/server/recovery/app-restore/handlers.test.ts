@@ -93,7 +93,7 @@ async function backedUpShop(more = {}, gaps: Manifest['gaps'] = [], image?: stri
   return { world, backup };
 }
 
-test('it reverts the definition and its own secrets, but not a shared one, and pauses automatic updates', async () => {
+test('reverts the definition and owned secrets, keeps a shared secret, and pauses automatic updates', async () => {
   const { world, backup } = await backedUpShop();
   await world.up(shopWith('new'));
   await world.call('desireLrp', {
@@ -116,7 +116,7 @@ test('it reverts the definition and its own secrets, but not a shared one, and p
   expect([sidecars?.[0]?.image, watchImage?.autoUpdate]).toEqual(['side:old', undefined]);
 });
 
-test('it pauses Git deployments, but a copy does not', async () => {
+test('an in-place restore pauses Git deployments, but a copy does not', async () => {
   const { world } = await backedUpShop();
   const source = { url: 'https://git.test/shop', login: 'none', hostKeys: [] };
   const follow = { v: 1, ...params, ...source, at: 0, by: 'ann', turn: 'a', isDue: false, restoredAt: 0 };
@@ -129,7 +129,7 @@ test('it pauses Git deployments, but a copy does not', async () => {
   expect(paused()).toBeDefined();
 });
 
-test("it passes today's conflict checks and grants", async () => {
+test('enforces the current conflict checks and grants', async () => {
   const service = { name: 'web', publish: [{ hostPort: 8080, containerPort: 80 }] };
   const { world } = await backedUpShop({ service });
   await world.up(shopWith('new'));

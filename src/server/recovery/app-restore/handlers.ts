@@ -216,7 +216,7 @@ const restoreAppData: Handler<'restoreAppData'> = async (context, input, call) =
   const { stops } = await planInPlace(context, call, found);
   await loadImages(context, call, saved, images);
   await pauseFollowing(context, call, params.name, 'rollback');
-  // The definition returns with the data, so today's image may have a VOLUME that the backup does not.
+  // The definition is restored with the data, so allow a VOLUME of the current image to be missing from the backup.
   return items.length === 0
     ? {}
     : {

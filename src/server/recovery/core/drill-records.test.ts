@@ -46,7 +46,7 @@ function admitted<K extends Kind>(kind: K, key: string, record: RecordOf<K>): Re
 const lrpWith = (fields: object): DesiredLrp => desiredLrpSchema.parse({ ...buildDesired(), ...fields });
 const copyWith = (fields: object) => admitted('desired', desiredKey(buildDesired().guid), lrpWith(fields));
 
-test('a key that nobody has listed stays out, and so do the CAs, the users and every key to the outside', () => {
+test('excludes unlisted keys, CAs, users and credentials for external services', () => {
   const isKept = (key: string): boolean => drill.admit({ key, value: '{}' }) !== undefined;
   const sealed = (['alert', 'sink', 'git', 'certificate', 'authority', 'backup'] as const).map((kind) =>
     sealedKey(kind, 'x'),
@@ -60,7 +60,7 @@ test('a key that nobody has listed stays out, and so do the CAs, the users and e
   ]);
 });
 
-test('nothing comes along that would call the outside or take an address', () => {
+test('excludes records that would contact external systems or claim an address', () => {
   expect(admitted('publicAddresses', publicAddressesKey, { v: 1, all: [] })).toBeUndefined();
   expect(admitted('httpsSettings', httpsSettingsKey, defaultHttpsSettings)).toBeUndefined();
   const target = { v: 1, ...backupDefaults, target: '/all', since: 1, owner: 'o', repository: 'r' } as const;
@@ -76,11 +76,11 @@ test.each<[string, unknown]>([
   ['watchImage', {}],
   ['service', { egress: [{ protocol: 'all', destinations: ['0.0.0.0/0'] }] }],
   ['mounts', [{ kind: 'host', source: '/srv/www', path: '/www', readOnly: true }, mountOf('shared')]],
-])('%s leaves no trace in a service', (field, value) => {
+])('strips %s from a service', (field, value) => {
   expect(copyWith({ [field]: value })).toEqual(copyWith({}));
 });
 
-test('a service keeps its name, its exact image, its volumes and its ways to other applications, and is sealed', () => {
+test('a service is isolated but keeps its name, digest, volumes and access to other applications', () => {
   const imageDigest = `sha256:${'a'.repeat(64)}`;
   const kept = {
     imageDigest,
@@ -105,7 +105,7 @@ test('a service keeps its name, its exact image, its volumes and its ways to oth
   expect(copyWith({ rehearsal: inRehearsal.rehearsal })).toBeUndefined();
 });
 
-test('a volume keeps its hold, and loses all that would write to a target', () => {
+test('a volume keeps its hold but loses settings that would write to a backup target', () => {
   const hold = { text: 'lost', since: 1 };
   const bare = buildVolume('data', undefined, { isNew: true, hold });
   const backup = { ...backupDefaults, target: 's3:nas/own', since: 1 };
@@ -114,12 +114,12 @@ test('a volume keeps its hold, and loses all that would write to a target', () =
   expect(admitted('volume', volumeKey(shared), shared)).toBeUndefined();
 });
 
-test('only an instance that must not run again stays', () => {
+test('keeps only instances that must not run again', () => {
   const isKept = (one: ActualLrp) => admitted('actual', actualKey(one.guid, one.index), one) !== undefined;
   expect([buildActual({ state: 'COMPLETED' }), buildActual()].map(isKept)).toEqual([true, false]);
 });
 
-test('its own CA signs for every route', () => {
+test('uses the internal CA for every route', () => {
   const settings = httpsSettingsSchema.parse(JSON.parse(drill.own[0]?.value ?? ''));
   expect(hosts.map((host) => sourceFor(host, settings))).toEqual(['internal', 'internal']);
 });

@@ -1,6 +1,6 @@
 /**
- * What a drill gets of a backup. It gets only what is listed here, so a record of a later release stays out until
- * somebody has judged that it cannot harm the living cluster.
+ * Selects the backup records that a drill receives. This is an allowlist, so a new record type is excluded until it is
+ * reviewed as safe for the live cluster.
  */
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { Rehearsal } from '../../../model/rehearsal.ts';
@@ -23,14 +23,14 @@ import type { Kind, RecordOf } from '../../../store/core/kinds.ts';
 import type { Put } from '../../../store/core/records.ts';
 import { copyOf, picked } from '../../rehearsals/core/copy-of.ts';
 
-/** The records of the backup on which others depend. */
+/** The backup records needed to filter the others. */
 interface DrillSource {
   readonly volumes: readonly Volume[];
   readonly rehearsals: readonly Rehearsal[];
   readonly routes: readonly Route[];
 }
 
-/** Keys that no server's copy holds. The cells need the logins to pull images. */
+/** Prefixes of keys outside the replica. Cells need the registry credentials to pull images. */
 const admittedPrefixes = [
   sealedKey('secret', ''),
   sealedKey('login', ''),
@@ -65,14 +65,14 @@ export class DrillRecords {
 
   readonly #changes: { readonly [K in Kind]?: Change<K> } = {
     desired: (lrp) => (lrp.rehearsal === undefined ? this.lrp(lrp) : undefined),
-    // What has completed must not run again on the restored data. The brain makes the other instances.
+    // Keep finished instances so they do not rerun on the restored data. The brain recreates the others.
     actual: (one) =>
       (one.state === 'COMPLETED' || one.isFinal === true) && !this.#copies.has(one.domain) ? one : undefined,
     volume: (one) =>
       one.driver === undefined && !this.#copies.has(one.domain)
         ? { ...picked(one, [...volumeFields, ...volumeStateFields]), sets: [] }
         : undefined,
-    // It has the order of the services. The restore has ended its apply.
+    // Needed for the service start order. The restore has already ended any deployment.
     application: stays,
     secret: stays,
     route: stays,
@@ -86,7 +86,7 @@ export class DrillRecords {
     this.#siteNames = [...new Set(routes.flatMap(({ host }) => host ?? []))];
   }
 
-  /** The record in the store of the drill. Undefined: it has none. */
+  /** Returns the record to store in the drill, or undefined to exclude it. */
   admit({ key, value }: Put): Put | undefined {
     const kind = parseKey(key)?.kind;
     if (kind === undefined)
@@ -104,15 +104,15 @@ export class DrillRecords {
     return next && encode(kind, next);
   }
 
-  /** The records that only a drill has. Its own CA signs for every route, so no public CA is asked. */
+  /** Drill-only records. The internal CA signs for every route, so no public CA is contacted. */
   get own(): Put[] {
     const value = encode('httpsSettings', { ...defaultHttpsSettings, internalFor: this.#siteNames });
     return [{ key: httpsSettingsKey, value }];
   }
 
   /**
-   * The copy of a rehearsal, under the real name. The other applications are copies too, so it keeps its ways to them.
-   * @param lacks hears what it does not get
+   * Builds a rehearsal copy under the real name. It keeps its access to other applications, since those are copies too.
+   * @param lacks called for each feature that is left out
    */
   lrp(real: DesiredLrp, lacks: (what: string) => void = () => undefined): DesiredLrp {
     const { guid, domain, networks, service: { mayReach, ...service } = {} } = real;
@@ -121,7 +121,7 @@ export class DrillRecords {
       {
         guid,
         domain,
-        // One that sleeps must show that it starts.
+        // Wake a sleeping service to verify that it starts.
         instances: real.autoscaled === undefined ? real.instances : Math.max(1, real.instances),
         aliases: [],
         isElsewhere: true,

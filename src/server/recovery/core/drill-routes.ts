@@ -1,4 +1,4 @@
-/** What may be asked of a drill. It holds the secrets of a living cluster, so a route that nobody has judged is closed. */
+/** The API routes allowed in a drill. A drill holds a live cluster's secrets, so unreviewed routes are denied. */
 import { paths } from '../../../api/paths.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { Right } from '../../../model/identity.ts';
@@ -6,10 +6,10 @@ import { isDrill } from '../../../model/recovery.ts';
 
 type Name = keyof typeof paths;
 
-/** These only look, or keep the hosts together. */
+/** Routes with these rights are read-only or used internally between hosts. */
 const openRights: readonly Right[] = ['none', 'read', 'host', 'server', 'cell'];
 
-/** None of these changes what a container may do, or makes a host call an address that the restore does not. */
+/** None of these changes a container's permissions or makes a host contact an address that the restore would not. */
 const openRoutes: readonly Name[] = [
   'continueRecovery',
   'cancelVolumeJob',

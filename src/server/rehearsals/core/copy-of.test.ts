@@ -46,11 +46,11 @@ test.each<[string, unknown]>([
   ['placement', { sameCellAs: 'shop_web', notWith: ['shop_cache'], sticky: true }],
   ['service', { mayReach: ['billing'], egress: [{ protocol: 'all', destinations: ['0.0.0.0/0'] }] }],
   ['setup', { kind: 'try', action: { kind: 'serial', actions: [upload] } }],
-])('%s leaves no trace in the copy', (field, value) => {
+])('strips %s from the copy', (field, value) => {
   expect(copied({ [field]: value }).copy).toEqual(plain);
 });
 
-test('a field of a later release is left out, also in a sidecar and a mount', () => {
+test('omits unknown fields, including in sidecars and mounts', () => {
   const { copy } = copied({ sidecars: [{ name: 'vpn', image: 'vpn' }] });
   const sidecars = copy.sidecars?.map((one) => ({ ...one, tunnel: true }));
   const mounts = [{ kind: 'volume', volume: 'data', path: '/data' }];
@@ -60,7 +60,7 @@ test('a field of a later release is left out, also in a sidecar and a mount', ()
   });
 });
 
-test('ports answer only inside the copy, under the names of the real service', () => {
+test("exposes ports only inside the copy, under the real service's names", () => {
   const service = {
     name: 'db',
     aliases: ['pg'],
@@ -94,14 +94,14 @@ test.each([
   [{ kind: 'host', source: '/var', readOnly: true }, false],
   [{ kind: 'host', source: '/', readOnly: true }, false],
   [{ kind: 'volume', volume: 'nfs', readOnly: true }, false],
-])('the mount %j stays: %s', (mount, stays) => {
+])('keeps the mount %j: %s', (mount, stays) => {
   const mounts = [{ ...mount, path: '/here' }];
   const { copy, lacks } = copied({ mounts, sidecars: [{ name: 'side', image: 'side', mounts }] });
   for (const one of [copy, copy.sidecars?.[0]]) expect(one?.mounts).toEqual(stays ? mounts : undefined);
   expect(lacks.join().includes('/here')).toBe(!stays);
 });
 
-test('a container keeps what it takes back of the default rights, and a sidecar gets no more', () => {
+test('keeps re-added default capabilities and drops extra privileges, including in sidecars', () => {
   const rights = { capDrop: ['ALL'], capAdd: ['CHOWN', 'SYS_ADMIN'] };
   const { copy, lacks } = copied({ ...rights, sidecars: [{ name: 'vpn', image: 'vpn', privileged: true }] });
   expect(copy).toMatchObject({ capDrop: ['ALL'], capAdd: ['CHOWN'] });
@@ -109,7 +109,7 @@ test('a container keeps what it takes back of the default rights, and a sidecar 
   expect(lacks).toEqual(['the SYS_ADMIN privilege', 'privileges']);
 });
 
-test('the steps around an upload stay', () => {
+test('removes an upload step and keeps the others', () => {
   const run = { kind: 'run', path: 'make' };
   expect(copied({ main: { kind: 'serial', actions: [run, upload] } }).copy.main).toEqual({
     kind: 'serial',

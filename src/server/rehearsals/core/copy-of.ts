@@ -1,6 +1,6 @@
 /**
- * The LRP that stands in for a real one in a rehearsal. It gets only the fields that are listed here, so a field of a
- * later release is left out until somebody has judged it.
+ * Builds the LRP that stands in for a real one in a rehearsal. Fields are allowlisted, so a new field is left out until
+ * it has been reviewed.
  */
 
 import { rightsOf } from '../../../model/container-rights.ts';
@@ -11,7 +11,7 @@ import { serviceNameSchema, serviceNames } from '../../../model/service.ts';
 import type { Sidecar } from '../../../model/sidecar.ts';
 import { allLeaves, isLeaf, type Step } from '../../../model/step-tree.ts';
 
-/** Of the main container and of a sidecar. */
+/** Fields copied for both the main container and sidecars. */
 const containerFields = [
   'image',
   'pull',
@@ -57,21 +57,21 @@ export const picked = <T extends object, K extends keyof T>(from: T, fields: rea
 const some = <T>(list: T[]): T[] | undefined => (list.length > 0 ? list : undefined);
 
 export interface Copying {
-  /** Of the copy. */
+  /** The copy's guid. */
   readonly guid: DesiredLrpSpec['guid'];
   readonly domain: string;
   readonly instances: number;
-  /** More names by which the other services may ask for the real one. */
+  /** Additional names that other services may use for the real service. */
   readonly aliases: readonly string[];
-  /** Whether a volume of the real application is storage that every cell reaches. */
+  /** Whether a volume of the real application is shared storage. */
   hasDriver(volume: string): boolean;
-  /** `true`: it runs on other hosts than the real one, and their directories are not the same. */
+  /** True if the copy runs on different hosts, whose directories do not match the original's. */
   readonly isElsewhere?: boolean;
-  /** Hears what the copy lacks, such as `the directory /srv of the host`. */
+  /** Called with a description of each feature that the copy lacks, such as a bind mount. */
   lacks(what: string): void;
 }
 
-/** A read-only mount does not keep anybody from a socket or a device, and these directories hold them. */
+/** These directories contain sockets or devices, which stay usable through a read-only mount. */
 const socketFolders = ['/run', '/var/run', '/tmp', '/dev', '/proc', '/sys', '/var/lib', '/var/snap'];
 
 const mayHoldSocket = (source: string): boolean =>
@@ -109,7 +109,7 @@ function containerOf(real: DesiredLrpSpec | Sidecar, everyCell: boolean, copying
   };
 }
 
-/** Undefined: only uploads were there. */
+/** Returns undefined if the step contains only uploads. */
 function withoutUploads(step: Step | undefined): Step | undefined {
   if (step === undefined || isLeaf(step)) return step?.kind === 'upload' ? undefined : step;
   if ('action' in step) {
@@ -120,7 +120,7 @@ function withoutUploads(step: Step | undefined): Step | undefined {
   return actions && { ...step, actions };
 }
 
-/** Every port answers inside the copy, and none on a host. */
+/** Exposes every port inside the copy and publishes none on a host. */
 function exposedBy({ ports, fixedPorts, expose = [], service }: DesiredLrpSpec): DesiredLrpSpec['expose'] {
   const all = [
     ...expose,
@@ -169,7 +169,7 @@ export function copyOf(real: DesiredLrpSpec, copying: Copying): DesiredLrpSpec {
       ...picked(one, sidecarFields),
     })),
     placement: { ...picked(real.placement, placementFields), volumeDrivers: [], sticky: false, notWith: [] },
-    // It never pushes a real instance away, and gives way to one.
+    // A copy never preempts a real instance, and can be preempted by one.
     priority: -1_000,
     ports: [],
     fixedPorts: [],

@@ -12,7 +12,7 @@ export async function runDnsCommand(
   args: readonly [deed: 'present' | 'cleanup', name: string, value: string],
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
 ): Promise<void> {
-  // A group of its own, so that its children end with it.
+  // Use a separate process group, so its children can be killed with it.
   const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'pipe'], detached: true });
   const closed = once(child, 'close');
   closed.catch(() => undefined);

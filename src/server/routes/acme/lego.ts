@@ -1,6 +1,6 @@
 /**
- * Lets lego place an order that a DNS provider proves. lego gets Skep's account and a request, so the key of the
- * certificate never reaches the disk. The token is only in lego's environment.
+ * Orders a certificate through lego with a DNS challenge. lego gets Skep's account and a CSR, so the certificate's key
+ * never touches the disk. The provider token is passed only in the environment.
  */
 import { createPrivateKey } from 'node:crypto';
 import { once } from 'node:events';
@@ -23,9 +23,9 @@ export interface LegoPlace {
   readonly maker: CertificateMaker;
   /** The name of this server. */
   readonly server: string;
-  /** Each run has a directory below this one while it lasts. */
+  /** Parent of each run's temporary directory. */
   readonly legoFolder: string;
-  /** Empty: those of the host. */
+  /** If empty, the host's name servers are used. */
   readonly nameServers: readonly string[];
 }
 
@@ -39,21 +39,21 @@ interface LegoOrder extends Pick<Order, 'settings' | 'accountKey'> {
 const orderMs = 70 * 60_000;
 const checkMs = 15_000;
 const outputMaxChars = 65_536;
-/** lego 4 demands an address, but only names a directory after it when the account exists. */
+/** lego 4 requires an email address, but for an existing account uses it only as a directory name. */
 const account = 'skep';
-/** By lego's version. lego 5 also waits for the resolver of the host, which never gets the record with split DNS. */
+/** Flags by lego version. lego 5 also waits for the host's resolver, which never sees the record with split DNS. */
 const withoutChecks = {
   4: ['--dns.disable-cp'],
   5: ['--dns.propagation.disable-ans', '--dns.propagation.disable-rns'],
 };
 
-/** The chain. Throws the reason when there is none. */
+/** Returns the certificate chain, or throws if the order fails. */
 export const orderWithLego = (order: LegoOrder, place: LegoPlace): Promise<string> =>
   within(orderMs, place, (limited) => obtain(order, limited));
 
 /**
- * Throws why lego cannot use the provider. `lego dnshelp` also lists providers that the build lacks, so lego gets an
- * order for a CA on loopback that signs nothing. It asks that CA for more than its directory only with a good provider.
+ * Throws if lego cannot use the provider. `lego dnshelp` also lists providers missing from the build, so this places an
+ * order with a dummy CA on loopback. lego gets past the directory request only if the provider is usable.
  */
 export const checkWithLego = (provider: DnsProvider, outer: LegoPlace): Promise<void> =>
   within(checkMs, outer, async (place) => {
@@ -98,7 +98,8 @@ function within<T>(ms: number, place: LegoPlace, work: (place: LegoPlace) => Pro
 
 async function obtain(order: LegoOrder, place: LegoPlace): Promise<string> {
   const { provider, settings } = order;
-  // lego 5 takes its flags after the verb. Debian's build does not tell its version.
+  // lego 5 takes its flags after the subcommand. Detect it from the help text, because Debian's build reports no
+  // version.
   const isFive = (await lego(['run', '--help'], place)).output.includes('--dns.resolvers');
   const folder = await createDirectory(place);
   try {
@@ -127,7 +128,7 @@ async function obtain(order: LegoOrder, place: LegoPlace): Promise<string> {
     const args = isFive ? ['--log.format=text', 'run', ...flags] : [...flags, 'run'];
     const { status, output } = await lego(args, place, { cwd: folder, env });
     const saved = status === 0 ? await readdir(join(folder, 'certificates')) : [];
-    // The other one holds only the issuer, under a longer name.
+    // The other .crt file has a longer name and holds only the issuer.
     const [chain] = saved.filter((name) => name.endsWith('.crt')).sort((a, b) => a.length - b.length);
     if (chain === undefined) throw new Error(legoComplaint(output, provider, status));
     return await readFile(join(folder, 'certificates', chain), 'utf8');
@@ -136,7 +137,7 @@ async function obtain(order: LegoOrder, place: LegoPlace): Promise<string> {
   }
 }
 
-/** The account stands there in the forms of both lego 4 and lego 5. */
+/** Includes the account in both the lego 4 and lego 5 layouts. */
 function filesOf({ settings, accountKey, accountUrl, request }: LegoOrder): Record<string, string> {
   const home = join('accounts', new URL(settings.directory).host.replaceAll(':', '_'), account);
   const key = String(createPrivateKey(accountKey).export({ type: 'sec1', format: 'pem' }));
@@ -155,7 +156,7 @@ function filesOf({ settings, accountKey, accountUrl, request }: LegoOrder): Reco
   };
 }
 
-/** Also deletes what a killed agent has left. */
+/** Also deletes old directories left by a killed agent. */
 async function createDirectory({ legoFolder, clock }: LegoPlace): Promise<string> {
   await mkdir(legoFolder, { recursive: true, mode: 0o700 });
   for (const name of await readdir(legoFolder)) {

@@ -1,4 +1,4 @@
-/** The Acme port over the real network. It loads acme-client at the first order. */
+/** The network implementation of `Acme`. Loads acme-client lazily, on the first order. */
 
 import { randomBytes } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
@@ -22,7 +22,7 @@ const renewalInfoMs = 30_000;
 
 export const nodeAcme = ({ clock, log, nameServers, httpPort, ...lego }: Options): Acme => ({
   async addresses(host) {
-    // Not the lookup of the system, because the CA does not see /etc/hosts.
+    // Query DNS directly, because the CA does not see /etc/hosts.
     const resolver = new Resolver({ timeout: 3_000, tries: 2 });
     if (nameServers.length > 0) resolver.setServers(nameServers);
     const answers = await Promise.allSettled([resolver.resolve4(host), resolver.resolve6(host)]);
@@ -38,7 +38,7 @@ export const nodeAcme = ({ clock, log, nameServers, httpPort, ...lego }: Options
     const token = randomBytes(32).toString('base64url');
     const path = `/.well-known/acme-challenge/${token}`;
     const ask = async (signal: AbortSignal): Promise<Knock> => {
-      // No proxy: the question is what answers at this address.
+      // Bypass any proxy, to test what responds at this exact address.
       const request = { host: address, port: httpPort, path, headers: { host }, agent: false, signal };
       const response = await new Promise<IncomingMessage>((resolve, reject) =>
         get(request, resolve).on('error', reject),

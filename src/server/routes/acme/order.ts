@@ -1,4 +1,4 @@
-/** One order at an ACME CA, from the account to the chain. */
+/** Runs one ACME order, from account registration to the certificate chain. */
 
 import type { IncomingHttpHeaders } from 'node:http';
 import acme from 'acme-client';
@@ -41,7 +41,7 @@ class Talk {
   #stage: Failure['stage'] = 'contact';
   #waitMs = 0;
   #hasRenewalInfo = false;
-  /** Of the last answer. */
+  /** HTTP status of the last response. */
   #status = 0;
 
   constructor(order: Order, around: Surroundings) {
@@ -49,7 +49,7 @@ class Talk {
     this.#around = around;
     const { directory, ca } = order.settings;
     this.#client = new acme.Client({ directoryUrl: directory, accountKey: order.accountKey });
-    // The package has no options for a CA, a deadline or a signal, and its errors lack the type. So Skep sends its requests.
+    // Replace acme-client's transport, which has no options for a CA, timeout or signal, and drops the error type.
     const { http } = this.#client as unknown as {
       http: { request: (url: string, method: string, options?: { data?: object }) => Promise<Answer> };
     };
@@ -90,20 +90,20 @@ class Talk {
         key: String(key),
       };
     } catch (error) {
-      // Without lego the CA got no order, so Skep may look again soon.
+      // If lego is missing, no order reached the CA, so Skep can retry soon.
       if (error instanceof SkepError && error.code === 'InvalidConfig') this.#stage = 'contact';
       return { stage: this.#stage, reason: messageOf(error), waitMs: this.#waitMs };
     }
   }
 
-  /** A CA may free an order from its rate limits when it names the certificate that it replaces. */
+  /** A CA may exempt an order from rate limits if it names the certificate it replaces. */
   async #create(): Promise<acme.Order> {
     const { host, replaces } = this.#order;
     const plain = { identifiers: [{ type: 'dns', value: host }] };
     if (replaces === undefined || !this.#hasRenewalInfo) return await this.#client.createOrder(plain);
     const replacing = { ...plain, replaces };
     return await this.#client.createOrder(replacing).catch((error: unknown) => {
-      // An earlier order may have named it, or it belongs to an account whose key is lost.
+      // Retry without `replaces`: an earlier order may have used it, or the certificate's account key may be lost.
       if (this.#status < 400 || this.#status >= 429) throw error;
       return this.#client.createOrder(plain);
     });
@@ -119,7 +119,7 @@ class Talk {
     if (isDirectory) this.#hasRenewalInfo = 'renewalInfo' in data;
     this.#status = status;
     const refusal = refusalSchema.safeParse(data).data;
-    // After a bad nonce the package sends the request again.
+    // acme-client retries a bad nonce itself.
     if (status < 400 || refusal?.type.endsWith(':badNonce')) return answer;
     this.#waitMs = retryAfterMs(headers['retry-after'], this.#around.clock.now()) ?? 0;
     if (status < 500) this.#stage = 'order';
@@ -147,7 +147,7 @@ class Talk {
       await complete();
     } finally {
       const { clock, log } = this.#around;
-      // Also after an abort, or the record would stay for ever.
+      // Clean up even after an abort, or the TXT record would stay forever.
       await runDnsCommand(dnsCommand, ['cleanup', name, value], {
         clock,
         signal: new AbortController().signal,
@@ -186,7 +186,7 @@ async function askAuthority(
   return { status: answer.statusCode ?? 0, headers: answer.headers, data: jsonOrText(text) };
 }
 
-/** A chain comes as PEM. */
+/** Certificate chains are returned as PEM rather than JSON. */
 function jsonOrText(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -1,4 +1,4 @@
-/** Asks a CA when it wants a certificate to be renewed (ARI, RFC 9773). acme-client cannot. */
+/** Fetches a certificate's renewal window from the CA (ARI, RFC 9773), which acme-client does not support. */
 import { z } from 'zod';
 import { retryAfterMs } from '../../../base/outgoing/core/retry-after.ts';
 import { readBody, sendRequest } from '../../../base/outgoing/http.ts';
@@ -12,7 +12,7 @@ const infoSchema = z.object({
   explanationURL: z.string().max(500).optional().catch(undefined),
 });
 
-/** Undefined: the CA gives no such advice. */
+/** Returns undefined if the CA does not support ARI. */
 export async function askRenewalWindow(
   { directory, ca }: Order['settings'],
   id: string,

@@ -10,11 +10,11 @@ const limits = [
   { spanMs: 15 * minuteMs, errors: 5, share: 0.5 },
 ] as const;
 export const errorHistoryMs = 15 * minuteMs;
-/** One burst is over before anybody can act. It may touch two buckets. */
+/** Ignore a single burst, which may span two buckets and is over before anyone can act. */
 const leastBuckets = 3;
-/** The problem ends after a minute with a smaller share than this, among at least so many requests. */
+/** The problem clears after a minute below this error rate, with at least this many requests. */
 const recovered = { share: 0.05, requests: 3 } as const;
-/** Without visitors nothing shows that the route works again. */
+/** Expire the problem eventually, since an idle route can never show that it has recovered. */
 const forgetMs = 60 * minuteMs;
 
 interface Counts {
@@ -24,12 +24,12 @@ interface Counts {
 
 export interface Failing extends Counts {
   readonly since: Millis;
-  /** The time in which they were counted. */
+  /** The window that the counts cover. */
   readonly spanMs: number;
 }
 
 export class ErrorShare {
-  /** The oldest first. A time without requests has none. */
+  /** Oldest first. Periods without requests have no bucket. */
   #buckets: { readonly at: Millis; requests: number; errors: number }[] = [];
   #failing: Failing | undefined;
   #lastErrorAt = 0;
@@ -83,7 +83,7 @@ export class ErrorShare {
   }
 }
 
-/** Edge hosts report rates, so the counts are not whole. A request may end later than it was counted. */
+/** Edge hosts report rates, so counts are fractional. An error may be counted later than its request. */
 function sumOf(buckets: readonly Counts[]): Counts {
   const total = (of: keyof Counts) => Math.round(buckets.reduce((sum, one) => sum + one[of], 0));
   return { requests: Math.max(total('requests'), total('errors')), errors: total('errors') };

@@ -22,14 +22,14 @@ const problems = (...hosts: AddressHost[]) => addressView(record, hosts).problem
 const holds = { holds: true };
 const drained = { isDrained: true };
 
-test('a drained host lets go only when all others would relay to it', () => {
+test('a drained host releases the address only once all others are ready to relay to it', () => {
   const [a, b] = [host('a', holds, drained), host('b', { relayTo: 'a' })];
   expect(duties(a, b, host('c')).map((duty) => duty?.relayTo)).toEqual([undefined, 'a', 'a']);
   expect(mayHold(a, b, host('c'))).toEqual([true, true, true]);
   expect(mayHold(a, b, host('c', { relayTo: 'a' }))).toEqual([false, true, true]);
 });
 
-test('a drained host is better than none', () => {
+test('a drained host keeps the address if no other host is ready', () => {
   const broken = host('b', { isReady: false });
   expect(mayHold(host('a', holds, drained), broken)[0]).toBe(true);
   expect(mayHold(host('a', {}, drained), broken)[0]).toBe(true);
@@ -48,13 +48,13 @@ test.each([3, 64, 100])('%i hosts have different priorities', (count) => {
   expect(new Set(duties(...hosts).map((duty) => duty?.priority)).size).toBe(count);
 });
 
-test('anything but one holder is a problem', () => {
+test('reports a problem unless exactly one host holds the address', () => {
   expect(problems(host('a', holds), host('b'))).toBe('');
   expect(problems(host('a', holds), host('b', holds))).toContain('IP protocol 112');
   expect(problems(host('a'))).toContain('clients cannot connect');
   expect(problems(host('a'), host('b', {}, { reports: undefined }))).toContain('It may be on b');
 });
 
-test('two addresses never share a number', () => {
+test('assigns each address a unique router ID', () => {
   expect(['10.0.1.255', '10.0.1.0', '10.0.1.7'].map((one) => freeRouterId(one, [record]))).toEqual([1, 1, 7]);
 });

@@ -1,18 +1,18 @@
 /**
- * Which hosts may hold a public address, and what is wrong with one. keepalived chooses among these hosts without the
- * servers. The servers only order a planned move: the others get ready to relay, and then the holder lets go.
+ * Decides which hosts may hold a floating IP, and reports its problems. keepalived elects the holder without the
+ * servers. They only coordinate planned moves: the other hosts prepare to relay, then the holder releases the address.
  */
 
 import type { AddressView } from '../../../api/routes/address-routes.ts';
 import { ipv4Number, ipv4Overlaps, ipv4Range } from '../../../model/ipv4-range.ts';
 import type { AddressDuty, AddressReport, PublicAddress } from '../../../model/public-address.ts';
 
-/** An edge host, or another one that still reports an address. */
+/** An edge host, or any other host that still reports an address. */
 export interface AddressHost {
   readonly host: string;
   readonly isEdge: boolean;
   readonly isDrained: boolean;
-  /** Undefined: its agent is away. */
+  /** Undefined if the host's agent is offline. */
   readonly reports: readonly AddressReport[] | undefined;
 }
 
@@ -24,8 +24,8 @@ const standings = (hosts: readonly AddressHost[], address: string): HostWithRepo
 const stays = ({ isEdge, isDrained }: AddressHost): boolean => isEdge && !isDrained;
 
 /**
- * Undefined: the host has nothing to do with the address.
- * @param hosts in the same order on every server
+ * Returns undefined if the host has no role for this address.
+ * @param hosts must be in the same order on every server
  */
 export function dutyOf(
   { address, interface: name, routerId }: PublicAddress,
@@ -36,7 +36,7 @@ export function dutyOf(
   const own = all.find((one) => one.host === host);
   if (own === undefined || !(own.isEdge || own.holds || own.isFinishing)) return undefined;
   const duty = { address, interface: name, routerId };
-  // Priorities that lie far apart keep two hosts from taking the address at the same moment.
+  // Widely spaced priorities stop two hosts from claiming the address simultaneously.
   const priority = Math.max(1, 250 - all.indexOf(own) * Math.floor(Math.min(40, 240 / all.length)));
   if (stays(own)) {
     const leaver = all.find((one) => one.holds && !stays(one)) ?? all.find((one) => one.isFinishing);
@@ -99,8 +99,8 @@ const reserved = {
 };
 
 /**
- * Why this can never be a public address.
- * @param owners the hosts by their addresses
+ * Returns the reason an address can never be a floating IP, if any.
+ * @param owners host names by address
  */
 export function addressRefusal(
   address: string,
@@ -113,7 +113,7 @@ export function addressRefusal(
   return found && `${address} ${found[1]}`;
 }
 
-/** The last number of the address if it is free, so that two clusters on one network choose different ones. */
+/** Prefers the address's last octet, so that two clusters on one network pick different IDs. */
 export function freeRouterId(address: string, others: readonly PublicAddress[]): number {
   const taken = new Set(others.map(({ routerId }) => routerId));
   let id = ipv4Number(address) % 256 || 255;

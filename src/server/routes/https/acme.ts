@@ -1,4 +1,4 @@
-/** What the keeper of certificates needs from the world outside. The adapter is in api/acme. */
+/** The external operations that certificate management needs. Implemented in ../acme. */
 
 import type { Knock } from '../../../api/routes/acme-text.ts';
 import type { Failure } from '../../../api/routes/certificate-step.ts';
@@ -10,35 +10,35 @@ export interface Order {
   readonly host: string;
   readonly settings: Pick<HttpsSettings, 'directory' | 'ca' | 'email'>;
   readonly accountKey: string;
-  /** Proves the name over DNS. Absent: the edge hosts prove it over HTTP. */
+  /** Selects the DNS challenge. If absent, the edge hosts answer an HTTP challenge. */
   readonly dns?: { readonly command: string } | DnsProvider | undefined;
-  /** The `renewalId` of the certificate that this one follows. */
+  /** The `renewalId` of the certificate being replaced. */
   readonly replaces?: string | undefined;
 }
 
-/** When the CA wants a certificate to be renewed. For a revoked one that is in the past. */
+/** The CA's suggested renewal window. For a revoked certificate, it is in the past. */
 export interface RenewalWindow {
   readonly start: number;
   readonly end: number;
-  /** The address of a page that says why. */
+  /** URL of a page that explains the window. */
   readonly explanation?: string | undefined;
-  /** When to ask again. */
+  /** How long to wait before checking again. */
   readonly waitMs?: number | undefined;
 }
 
 export interface Acme {
   /** The A and AAAA records. Throws when the name server gives no answer. */
   addresses(host: string): Promise<string[]>;
-  /** Asks an address as the CA would. */
+  /** Probes an address as the CA would for an HTTP challenge. */
   knock(address: string, host: string, thumbprint: string, signal: AbortSignal): Promise<Knock>;
-  /** Undefined: the CA gives no such advice. Throws when it gives no valid answer. */
+  /** Returns undefined if the CA does not support ARI. Throws on an invalid response. */
   renewalWindow(
     settings: Order['settings'],
     id: string,
     signal: AbortSignal,
   ): Promise<RenewalWindow | undefined>;
-  /** Throws why lego cannot use the provider. It does not try the token. */
+  /** Throws if lego cannot use the provider. Does not test the token. */
   readonly checkProvider: (provider: DnsProvider, signal: AbortSignal) => Promise<void>;
-  /** The chain with its new key, or why there is none. */
+  /** Returns the chain and its new key, or the failure. */
   order(order: Order, signal: AbortSignal): Promise<KeyPair | Failure>;
 }

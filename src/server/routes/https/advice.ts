@@ -1,6 +1,6 @@
 /**
- * Asks the CA when each certificate should be renewed. That is the only way to learn that one was revoked. Nothing of it
- * is stored: the next leader asks again.
+ * Asks the CA when to renew each certificate, which is the only way to learn of a revocation. Results are kept in
+ * memory, so a new leader asks again.
  */
 import { messageOf } from '../../../base/core/errors.ts';
 import { dayMs, type HeldCertificate, type HttpsSettings } from '../../../model/route-certificate.ts';
@@ -13,7 +13,7 @@ const failureWaitMs = 3_600_000;
 interface Known {
   readonly fingerprint: string;
   askAt: number;
-  /** Where in the window it is renewed, so that not all clients of the CA come at once. */
+  /** A random position in the renewal window, to spread load on the CA. */
   readonly share: number;
   renewal?: { readonly at: number; readonly explanation: string | undefined } | undefined;
 }
@@ -31,13 +31,13 @@ export class RenewalAdvice {
     this.#answered = answered;
   }
 
-  /** What the CA has said last. Asks in the background when that is due, for one certificate at a time. */
+  /** Returns the CA's latest advice. Refreshes it in the background when due, one certificate at a time. */
   of(name: string, held: HeldCertificate, settings: HttpsSettings): Known['renewal'] {
     const { clock, rng } = this.#context;
     if (held.source !== settings.directory) return undefined;
     let known = this.#known.get(name);
     if (known?.fingerprint !== held.fingerprint) {
-      // Not at once, or a CA that calls every certificate due would get orders without end.
+      // Delay the first check, or a CA that reports every certificate as due would cause endless orders.
       known = { fingerprint: held.fingerprint, askAt: held.notBefore + usualWaitMs, share: rng.next() };
       this.#known.set(name, known);
     }

@@ -17,7 +17,7 @@ const refusal = (message: string, hint: string): SkepError =>
   new SkepError('InvalidRequest', message, { hint });
 
 export function readCertificates(text: string, field: string): X509Certificate[] {
-  // A block without its end is read too, so that a file that was cut short is refused.
+  // Match unterminated blocks too, so that a truncated file is rejected.
   const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----)?/g) ?? [''];
   try {
     return blocks.map((block) => new X509Certificate(block));

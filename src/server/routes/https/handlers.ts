@@ -124,7 +124,7 @@ const setHttpsSettings: Handler<'setHttpsSettings'> = async (context, input, cal
   refuseOlderHosts(state, capabilities.definitions, 'route certificates');
   if (dns) refuseOlderHosts(state, capabilities.dnsProviders);
   const sealed = dns ? [await sealedProvider(context, dns, call.signal)] : [];
-  // Only the certificates, because every viewer can read them, and such files often have a key too.
+  // Keep only the certificates, because viewers can read them and PEM files often include a private key.
   const ca = typeof body.ca === 'string' ? readCertificates(body.ca, 'CA').join('') : body.ca;
   const given = Object.entries({ ...body, ca, dnsProvider: dns && dns.name }).filter(
     ([, value]) => value !== undefined,

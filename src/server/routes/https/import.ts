@@ -1,4 +1,7 @@
-/** Takes over a certificate from another ACME client. Skep has one for each host, so each of its hosts gets a copy. */
+/**
+ * Imports a certificate from another ACME client. Skep stores one certificate per hostname, so each hostname gets a
+ * copy.
+ */
 
 import { yieldsTo } from '../../../api/routes/certificate-step.ts';
 import { refusePastLimit } from '../../../api/status/cluster-limits.ts';
@@ -10,13 +13,14 @@ import { choiceOfCertificates, sealedPut } from '../../records/sealed.ts';
 import { decodeRecord, put, putEvent, write } from '../../write.ts';
 import { readChain } from './chain.ts';
 
-/** As many as Let's Encrypt signs at once. */
+/** Let's Encrypt's limit on names per certificate. */
 const hostsMax = 100;
 
 export async function importCertificate(context: ApiContext, call: Call, pair: KeyPair) {
   const { held, pem, lacksIssuer } = readChain(pair, 'imported', context.clock.now());
   const { hosts, issuer, notAfter } = held;
-  // The issuer tells, not the account: a file keeps such certificates after a switch to the real directory.
+  // Check the issuer rather than the account, because staging certificates remain in a file after a switch to
+  // production.
   if (/\(STAGING\)|^Fake LE /.test(issuer))
     throw new SkepError(
       'InvalidRequest',

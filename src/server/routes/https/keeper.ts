@@ -1,6 +1,6 @@
 /**
- * Gets and renews the certificates of routes, and warns before one expires. It runs on the leader, and decides from
- * records alone. So the next leader continues where this one died, and keeps its waits.
+ * The leader loop that obtains and renews route certificates and warns before they expire. It works from records alone,
+ * so a new leader resumes with the same backoff.
  */
 
 import {
@@ -33,7 +33,7 @@ import { type Issuing, planOrder, prepareAccount, prepareRoot, signInternal } fr
 import { type CertificateChange, storeChanges, storeIssued } from './store.ts';
 
 const ordersMax = 4;
-/** So many certificates of Skep's own CA share one write. */
+/** Maximum number of internal CA certificates stored in one write. */
 const signedTogetherMax = 100;
 
 export const certificateKeeper = leaderLoop<Issuing>({
@@ -100,7 +100,7 @@ class Keeper {
     }
   }
 
-  /** The CA may want a certificate renewed before its time, as when it has revoked it. */
+  /** The CA may request an early renewal, for example after a revocation. */
   async #heed(job: Job, settings: HttpsSettings): Promise<void> {
     const { name, held } = job.certificate;
     const now = this.#context.clock.now();
@@ -113,7 +113,7 @@ class Keeper {
     const { name } = job.certificate;
     const { log } = this.#context;
     if (this.#orders.size >= ordersMax) return;
-    // In the background, so that a slow CA holds up nothing else.
+    // Order in the background, so a slow CA blocks nothing else.
     this.#orders.add(domainOf(name));
     void this.#obtain([job]).then(
       () => {
@@ -130,7 +130,7 @@ class Keeper {
 
 const domainOf = (name: string): string => name.replace('*.', '');
 
-/** Work on one record. Each write needs the record as this job knows it. */
+/** Operations on one certificate record. Each write requires that the record is unchanged since the job last saw it. */
 class Job {
   certificate: RouteCertificate;
   #revision: number | undefined;
@@ -162,7 +162,7 @@ class Job {
     if (!wildcard || wildcard.name === name || !borrows(this.certificate, wildcard, clock.now())) return;
     const pem = await openSealed(this.#context, sealedKey('certificate', wildcard.name), this.#call.signal);
     if (pem === undefined) return;
-    // The replica may be behind the key, so the facts come from the chain itself.
+    // The replica may lag behind the stored key, so read the metadata from the chain itself.
     const { held } = readChain({ certificate: pem, key: pem }, 'imported', clock.now());
     const message = `uses the imported certificate ${wildcard.name}`;
     await this.#save({ v: 1, name, held }, ['certificate.changed', message], pem);
@@ -190,7 +190,7 @@ class Job {
     ]);
   }
 
-  /** Returns the new certificate for the caller to store, or stores why there is none. */
+  /** Returns the new certificate for the caller to store, or records the failure. */
   async obtain(): Promise<CertificateChange[]> {
     const { clock, replica } = this.#context;
     const settings = httpsSettingsOf(replica.state);
@@ -232,7 +232,7 @@ class Job {
 
   #issued({ held, pem }: Chain, settings: HttpsSettings): CertificateChange {
     const { name } = this.certificate;
-    // With a wrong clock the new one is due at once. The wait then stays, or Skep would order without end.
+    // With a wrong clock, the new certificate is due immediately. Keep the backoff to avoid ordering endlessly.
     const attempt =
       renewsAt(held) <= this.#context.clock.now() ? attemptOf(this.certificate, settings) : undefined;
     const message = `obtained a certificate from ${held.issuer}, valid until ${new Date(held.notAfter).toISOString().slice(0, 10)}`;

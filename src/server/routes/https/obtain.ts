@@ -24,13 +24,13 @@ import type { Acme, Order } from './acme.ts';
 export interface Issuing extends ApiContext {
   readonly maker: CertificateMaker;
   readonly acme: Acme;
-  /** From the settings file of this server. The API cannot set it, because it runs as root. */
+  /** Comes from this server's configuration file. It runs as root, so it cannot be set through the API. */
   readonly dnsCommand: string | undefined;
 }
 
 const sealedKeys = { root: sealedKey('authority', 'internal'), thumbprint: sealedKey('authority', 'acme') };
 
-/** Stores a new key with its public part, unless somebody was faster. */
+/** Stores a new key and its public part, unless a concurrent write got there first. */
 async function storeOnce(
   context: Issuing,
   call: Call,
@@ -46,7 +46,7 @@ async function storeOnce(
   });
 }
 
-/** Makes the CA for internal names, if there is none. */
+/** Creates the CA for internal names if it does not exist. */
 export async function prepareRoot(context: Issuing, call: Call, settings: HttpsSettings): Promise<void> {
   if (settings.root !== undefined) return;
   const name = `Skep internal names ${randomBytes(4).toString('hex')}`;
@@ -57,7 +57,7 @@ export async function prepareRoot(context: Issuing, call: Call, settings: HttpsS
   await storeOnce(context, call, 'root', settings, { root: certificate, rootName: name, key });
 }
 
-/** Makes the key of the ACME account. A lost one is replaced, because an account costs nothing. */
+/** Creates the ACME account key. A lost key is simply replaced, since accounts are free. */
 export async function prepareAccount(context: Issuing, call: Call, settings: HttpsSettings): Promise<void> {
   if (settings.thumbprint && (await openSealed(context, sealedKeys.thumbprint, call.signal))) return;
   const { key } = await context.maker.request('account');
@@ -93,7 +93,7 @@ export async function signInternal(
   return { certificate, key };
 }
 
-/** Undefined: the key is lost, or the certificate has no such name. */
+/** Returns undefined if the key is lost or the certificate has no renewal ID. */
 export async function renewalIdOf(
   context: Issuing,
   name: string,
@@ -103,7 +103,7 @@ export async function renewalIdOf(
   return pem && (await context.maker.renewalId(pem));
 }
 
-/** Chooses between HTTP and DNS. Throws the reason when neither can work. */
+/** Chooses between the HTTP and DNS challenges. Throws if neither can work. */
 export async function planOrder(
   context: Issuing,
   { name: host, held, attempt }: RouteCertificate,
@@ -122,16 +122,16 @@ export async function planOrder(
     return { ...order, dns };
   }
   const problem = await checkName(context, host, settings, signal).catch(messageOf);
-  // The CA may not reach what this server reaches, so the two proofs take turns.
+  // The CA may not reach what this server can, so alternate between the two challenges.
   if (!(dns instanceof Error) && (problem !== undefined || (attempt?.orders ?? 0) % 2 === 1))
     return { ...order, dns };
-  // The check can be wrong. It must never be the reason why a certificate expires.
+  // The precheck can be wrong, so it must never cause a certificate to expire.
   const isUrgent = held !== undefined && clock.now() >= warnsAt(held) && clock.now() < held.notAfter;
   if (problem === undefined || isUrgent) return order;
   throw new Error(problem);
 }
 
-/** How this server proves a name over DNS, or why it cannot. The provider comes before the command. */
+/** Returns the DNS challenge method, or an error if there is none. A provider takes precedence over the command. */
 async function dnsProof(
   context: Issuing,
   { dnsProvider }: HttpsSettings,

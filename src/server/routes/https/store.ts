@@ -1,4 +1,4 @@
-/** Stores what the keeper has decided about certificates. Each write makes a new list for the edge hosts, so many share one. */
+/** Stores the keeper's certificate changes. They are batched, because each write sends a new list to the edge hosts. */
 
 import { SkepError } from '../../../base/core/errors.ts';
 import type { EventType } from '../../../model/event.ts';
@@ -13,9 +13,9 @@ const storeTries = 30;
 
 export interface CertificateChange {
   readonly name: string;
-  /** Of the record that the change was made from. */
+  /** The revision of the record that the change is based on. */
   readonly revision: number | undefined;
-  /** Undefined: the record and its key go. */
+  /** Undefined deletes the record and its key. */
   readonly next: RouteCertificate | undefined;
   readonly line?: readonly [EventType, string] | undefined;
   readonly pem?: string | undefined;
@@ -31,7 +31,7 @@ async function putsOf(context: ApiContext, call: Call, { name, next, line, pem }
   return puts;
 }
 
-/** Returns the revision. Throws `ResourceConflict` if a record has changed meanwhile; the others are stored even then. */
+/** Returns the revision. Throws `ResourceConflict` if a record changed concurrently, but still stores the others. */
 export async function storeChanges(
   context: ApiContext,
   call: Call,
@@ -43,7 +43,8 @@ export async function storeChanges(
   const keys = all.map(({ name }) => routeCertificateKey(name));
   const { revision, result: late } = await write(context, call, keys, (records) => {
     const { good = [], stale = [] } = Object.groupBy(all, ({ revision: known, next, pem }, at) => {
-      // A new certificate is too dear to drop because an operator has asked for one meanwhile.
+      // A newly issued certificate is too costly to discard just because an operator requested a renewal in the
+      // meantime.
       const isNew = pem !== undefined && next?.held?.source !== 'imported';
       const isWelcome = isNew && decodeRecord('routeCertificate', records[at])?.held?.source !== 'own';
       return records[at]?.revision === known || isWelcome ? 'good' : 'stale';
@@ -57,7 +58,7 @@ export async function storeChanges(
   throw new SkepError('ResourceConflict', `the certificate for ${late.name} was modified concurrently`);
 }
 
-/** Waits for a store that is away, because CAs sign one name only a few times a week. */
+/** Retries while the store is unavailable, because CAs issue only a few certificates per name each week. */
 export async function storeIssued(
   context: ApiContext,
   call: Call,

@@ -7,7 +7,7 @@ import { routeCertificateKey, routeKey } from '../../../store/core/keys.ts';
 import type { EdgeReport } from '../feed.ts';
 import { certificateViews } from './views.ts';
 
-test('a name whose own order fails says that the wildcard serves it, while that is valid', () => {
+test('a failed order notes that the wildcard certificate is served instead, while that is valid', () => {
   const replica = stateReplica({});
   const attempt = { settingsAt: 0, failures: 1, orders: 1, retryAt: 0, reason: 'no answer' };
   const facts = {
@@ -38,7 +38,7 @@ test('a name whose own order fails says that the wildcard serves it, while that 
   expect(reasonAt(91 * dayMs)).toBe('no answer');
 });
 
-test('a certificate is valid only when the edge hosts show it', () => {
+test('a certificate is valid only once the edge hosts serve it', () => {
   const replica = stateReplica({});
   const [name, host] = ['*.a.test', 'x.a.test'];
   const held = {

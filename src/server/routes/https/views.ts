@@ -12,7 +12,7 @@ type Reports = ReadonlyMap<CellId, EdgeReport>;
 
 const worstFirst = ['expired', 'failed', 'expiring', 'pending', 'valid', 'unused'];
 
-/** HAProxy shows the wildcard for a name that has no certificate of its own. */
+/** HAProxy serves the wildcard certificate for a name that has none of its own. */
 function withWildcard({ edge }: ClusterState, view: RouteCertificateView, now: number): RouteCertificateView {
   if (view.state !== 'failed' || view.notAfter !== undefined) return view;
   const [, name = ''] = namesFor(view.name);
@@ -23,7 +23,10 @@ function withWildcard({ edge }: ClusterState, view: RouteCertificateView, now: n
     : view;
 }
 
-/** Returns why an edge host does not show a certificate yet. A host that does not report says nothing about that. */
+/**
+ * Returns a function that explains why an edge host is not serving a certificate yet. Hosts without a report are
+ * ignored.
+ */
 function lackFinder(
   state: ClusterState,
   reports: Reports,
@@ -46,8 +49,8 @@ function lackFinder(
 }
 
 /**
- * The worst come first. Each host of a route with HTTPS is in the `hosts` of exactly one.
- * @param reports with them, a certificate is `valid` only when the edge hosts show it
+ * Sorted worst first. Each HTTPS hostname appears in exactly one view's `hosts`.
+ * @param reports if given, a certificate is `valid` only once the edge hosts serve it
  */
 export function certificateViews(
   state: ClusterState,

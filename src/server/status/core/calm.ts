@@ -1,4 +1,4 @@
-/** What the first line says while the cluster has no problem. */
+/** The status line for a cluster with no problems. */
 
 import type { Survives } from '../../../api/status/plan-shapes.ts';
 import { plural } from '../../../base/core/text.ts';
@@ -10,7 +10,7 @@ export interface CalmFacts {
   readonly starting: number;
   /** LRPs that sleep until a request comes. */
   readonly asleep: number;
-  /** Some instances have ended well. */
+  /** Whether any instance has completed successfully. */
   readonly hasCompleted: boolean;
   readonly cells: number;
   readonly tasks: number;
@@ -35,7 +35,7 @@ export function calmTexts(facts: CalmFacts): string[] {
 
 /** `losing host-e would stop search and metrics`. */
 function hurtText({ cellCount, worstCells }: Survives): string | undefined {
-  // With a single cell this is true, but no news.
+  // With a single cell, this would state the obvious.
   if (cellCount < 2) return undefined;
   const [worst] = worstCells.toSorted((a, b) => (b.stopCount ?? 0) - (a.stopCount ?? 0));
   if (worst === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** The notes of `skep status`: what is good to know, and needs nobody. */
+/** Informational notes for `skep status`, which need no action. */
 
 import { someNames } from '../../../api/status/problem.ts';
 import { instanceName } from '../../../model/ids.ts';
@@ -15,9 +15,9 @@ interface Calm {
 
 interface UnknownContainer {
   readonly guid: string;
-  /** Undefined: it is a task. */
+  /** Undefined for a task. */
   readonly index?: number | undefined;
-  /** The restored state has an LRP of that name, which must not be removed for the sake of one container. */
+  /** The restored state has an LRP of this name, so do not suggest removing it to stop one container. */
   readonly isWanted: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** The last change before the time of a story. Kept definitions know the values, and events outlast them. */
+/** Finds the last change before the requested time. Retained definitions have the values, while events last longer. */
 import type { Change } from '../../../api/timeline/story-shapes.ts';
 import { definitionBefore, differencesOf } from '../../../api/updates/definition-diff.ts';
 import { shownDifferences, shownDifferencesMax } from '../../../api/updates/shown-differences.ts';
@@ -19,7 +19,7 @@ interface Found {
 
 const laterMax = 3;
 const byHandMs = 5 * 60_000;
-/** A definition and its event are written together, but read the clock apart. */
+/** A definition and its event are written together, but their timestamps differ slightly. */
 const togetherMs = 1_000;
 const notKept = `Skep keeps only the last ${definitionsKept} versions of a service, and none for removed services`;
 
@@ -82,7 +82,7 @@ function ofLrp(
   };
 }
 
-/** What people did to the instances shortly before. These stay whole events, so that a viewer gets no arguments of a command. */
+/** Recent manual actions on the instances. Kept as full events, so command arguments can be redacted for viewers. */
 const byHand = ({ allEvents, subject, focusAt }: StoryContext, since: number): ClusterEvent[] =>
   allEvents.filter(
     (one) =>

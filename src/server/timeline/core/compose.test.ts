@@ -1,4 +1,4 @@
-/** The page of `skep why --at`, from events, records and the answers of cells. */
+/** Tests the output of `skep why --at`, built from events, records and cell responses. */
 import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../../test/kit/builders.ts';
 import {
@@ -15,7 +15,7 @@ import {
 import type { ClusterEvent } from '../../../model/event.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 
-test('a kill for memory after an update, of a service that was removed since', () => {
+test('describes an OOM kill after an update, for a service that has since been removed', () => {
   const log = { id: 0, kind: 'lrp', guid: 'web', index: 0, instanceGuid: 'i', cellId: 'a' } as const;
   const events = [
     ...begun,
@@ -79,31 +79,31 @@ test('a kill for memory after an update, of a service that was removed since', (
   `);
 });
 
-test('a calm time says so, and points to the nearest trouble', () => {
+test('reports no incident at a quiet time and points to the nearest one', () => {
   const story = tell([...begun, killed('03:12:04'), runs('03:12:06')], '06:00:00');
   expect(story.verdict).toBe('calm');
   expect(story.page).toContain('State at 06:00:00: web/0 had been running on a since 03:12:06.');
   expect(story.next[0]).toBe('skep why web --at 2026-03-01T03:12:04Z');
 });
 
-test('a time with an alert is not calm, also without a crash', () =>
+test('treats an alert as an incident even without a crash', () =>
   expect(tell([...begun, alert('03:10:00', 'web')], '03:12:00').summary[0]).toMatch(
     /^Skep sent an alert to ops .*: web is down/,
   ));
 
-test('an instance that is still down has its crash from long before', () => {
+test('finds a much earlier crash if the instance is still down', () => {
   const story = tell([...begun, killed('01:30:00', { isFinal: true })], '06:00:00');
   expect(story.incident?.at).toBe(at('01:30:00'));
   expect(story.page).toContain('Skep did not restart the instance');
 });
 
-test('a start after somebody has changed the LRP is no restart by Skep', () => {
+test("does not attribute a start after a user's change to an automatic restart", () => {
   const story = tell([...begun, killed('03:04:00'), update, runs('03:05:05')], '03:04:00');
   expect(story.page).not.toContain('restarted it');
   expect(story.change?.by).toBe('ann');
 });
 
-test('a crash of the old definition is not put on the update', () =>
+test('does not blame the update for a crash of the old version', () =>
   expect(tell([...begun, update, killed('03:06:00', { definition: 1 })], '03:06:00').summary[1]).toContain(
     'but it was running version 1',
   ));
@@ -127,13 +127,13 @@ test.each<[string, ClusterEvent[], string[]]>([
   ],
   ['a stop of unnamed instances', [retired('02:00:00', 'web', { code: 'scaled' })], []],
   ['a removal', [event('02:00:00', 'lrp.removed', 'web')], []],
-])('the state after %s', (_, events, expected) =>
+])('reconstructs the state after %s', (_, events, expected) =>
   expect(tell([...begun, ...events], '02:30:00').states.map((one) => `${one.state} ${one.cellId}`)).toEqual(
     expected,
   ),
 );
 
-test('one index leaves the others out', () => {
+test('filtering by index excludes other instances', () => {
   const story = tell([...begun, runs('01:00:06', 'web/1'), killed('03:12:00')], '03:12:00', {
     question: { index: 1 },
   });
@@ -150,7 +150,7 @@ const loss = [
   alert('03:12:40', 'a'),
 ];
 
-test('a lost host, for its service and for itself', () => {
+test("describes a lost host from both the service's and the host's view", () => {
   const missingLines = [{ reason: 'away', cellId: 'a', text: 'the host is away' }] as const;
   const { page, missing } = tell(loss, '03:12:02', {
     evidence: { missingLines, missingMetrics: ['a is away'] },
@@ -186,7 +186,7 @@ test('inside a gap the state is not known, and a count is a lower bound', () => 
   expect(page).toContain('most repeated events for web since 03:02:00');
 });
 
-test('a state from before the oldest event is missing, with the reason', () => {
+test('explains that the state is unknown because old events were pruned', () => {
   const others = Array.from({ length: 8_000 }, () => event('02:00:00', 'brain.elected', 's'));
   const { page } = tell([...others, runs('08:00:00')], '03:12:00');
   expect(page).toContain('State at 03:12:00: unknown.');
@@ -194,7 +194,7 @@ test('a state from before the oldest event is missing, with the reason', () => {
   expect(tell([...others, runs('08:00:00')], '02:05:00').verdict).toBe('unknown');
 });
 
-test('a crash loop hides neither the alert nor its end', () => {
+test('a crash loop does not crowd out the alert or the final event', () => {
   const loop = Array.from({ length: 20 }, (_, n) => [
     killed(`03:${12 + n}:00`),
     runs(`03:${12 + n}:05`),
@@ -204,7 +204,7 @@ test('a crash loop hides neither the alert nor its end', () => {
   expect(events.length + moreEvents).toBe(40);
 });
 
-test('before its creation a service did not exist', () =>
+test('reports that a service did not exist yet', () =>
   expect(tell([event('00:10:00', 'brain.elected', 's'), ...begun], '00:30:00').page).toContain(
     'it did not exist yet, and was created at 01:00:00',
   ));
@@ -214,7 +214,7 @@ const run = 'dump-20260301-031000';
 test.each([
   ['a task', run, 'task'],
   ['a schedule', 'dump', 'schedule'],
-])('%s that failed', (_, name, kind) => {
+])('describes %s that failed', (_, name, kind) => {
   const events = [
     event('03:10:01', 'task.started', run, { cellId: 'a' }),
     event('03:11:00', 'task.completed', run, { cellId: 'a', message: 'failed: Exited with status 2' }),
@@ -224,7 +224,7 @@ test.each([
   expect(story.page).toContain(`${run} failed at 03:11:00 on a: exit 2.`);
 });
 
-test('the record of a schedule tells of a run whose events are gone', () => {
+test("falls back to the schedule's record when a run's events are gone", () => {
   const failed = {
     at: at('03:10:00'),
     task: run,

@@ -1,4 +1,4 @@
-/** Puts a story together from events, records, and what the cells have answered. */
+/** Builds the `skep why --at` report from events, records and cell responses. */
 import { logName } from '../../../api/logs/log-filter.ts';
 import type { FoundLine, FoundLog, MissingLogs } from '../../../api/logs/log-search.ts';
 import { minuteMs, type Series } from '../../../api/metrics/history-shapes.ts';
@@ -22,7 +22,7 @@ export interface Evidence {
   /** The host of the incident, or else that of `usage`. */
   readonly cellId?: string | undefined;
   readonly hostUsage?: Series | undefined;
-  /** Of the instances and tasks on that host, the heaviest first. */
+  /** Usage of the instances and tasks on that host, highest first. */
   readonly byMemory: readonly Series[];
   readonly byCpu: readonly Series[];
   /** Whole sentences. */
@@ -74,7 +74,7 @@ export function composeStory(
   };
 }
 
-/** A neighbour that used less explains nothing. */
+/** Neighbours below these thresholds are too small to be relevant. */
 export const busyPercent = 5;
 export const largeBytes = 16 * 2 ** 20;
 
@@ -91,7 +91,7 @@ function missingEvents(context: StoryContext): string[] {
   const since = Math.min(at, focusAt) - beforeMs;
   const oldestAt = allEvents[0]?.at;
   const names = new Set(states.map((one) => one.name));
-  // An instance that had a state then may have got it long before.
+  // The event that set an instance's state may be much older than the requested time.
   const lacksState =
     names.size === 0 || own.some(({ subject }) => subject.includes('/') && !names.has(subject));
   const gap = gapIn(own, since, endOf(context)) ?? (lacksState ? gapIn(own, 0, at) : undefined);
@@ -115,7 +115,7 @@ function missingEvents(context: StoryContext): string[] {
   ];
 }
 
-/** No event says when the servers went away. A new leader as the next event shows that they may have. */
+/** No event records a server outage, but an election as the next event suggests one. */
 function missingLeader(context: StoryContext, { usage, hostUsage }: Evidence): string[] {
   const written = context.allEvents.filter((event) => eventFacts(event).noticedAt === undefined);
   const [last, next] = [
@@ -134,7 +134,7 @@ function missingLeader(context: StoryContext, { usage, hostUsage }: Evidence): s
 
 function missingLines({ workload }: StoryContext, { lines, missingLines: missing }: Evidence): string[] {
   if (workload === undefined) return [];
-  // What is missing before a full page of lines would not be on it.
+  // If the log section is full, earlier gaps would not be shown anyway.
   const firstAt = lines.length < storyLinesMax ? -Infinity : (lines[0]?.at ?? 0);
   const texts = missing
     .filter(({ to = Infinity }) => to >= firstAt)

@@ -1,4 +1,4 @@
-/** Finds what a story is about: its events, the state at its time, and the incident that is nearest to it. */
+/** Gathers the context for `skep why --at`: the subject's events, its state at the time and the nearest incident. */
 
 import { type StoryKind, storyKinds } from '../../../api/timeline/story-command.ts';
 import { defaults } from '../../../model/defaults.ts';
@@ -10,10 +10,10 @@ import { firstOfLoop, originOf, taskOfRun, withLateCrashes } from './outage.ts';
 import { recordedEvents } from './recorded.ts';
 import { instanceStates, isForcedOut, knownBy, namesOf, type StateWithEvent } from './states.ts';
 
-/** People remember a time roughly, and notice trouble after it began. */
+/** The search window. Users give approximate times and notice problems after they start. */
 export const beforeMs = 15 * 60_000;
 export const afterMs = 5 * 60_000;
-/** The page has metrics of so many minutes, because their columns fit a terminal of 80. */
+/** Minutes of metrics to show, chosen to fit an 80-column terminal. */
 export const storyMinutes = 9;
 
 export interface Question {
@@ -27,7 +27,7 @@ export interface Question {
 export interface StoryContext extends Question {
   /** `web` or `web/2`. */
   readonly subject: string;
-  /** All events of the cluster, and those about the subject. The oldest first. */
+  /** All cluster events, oldest first. `own` has those about the subject. */
   readonly allEvents: readonly ClusterEvent[];
   readonly own: readonly ClusterEvent[];
   /** The event log has been full, or nearly so. */
@@ -35,16 +35,16 @@ export interface StoryContext extends Question {
   readonly states: readonly StateWithEvent[];
   readonly troubles: readonly ClusterEvent[];
   readonly incident: ClusterEvent | undefined;
-  /** The first crash of the loop that has the incident, or else the incident. */
+  /** The first crash of the incident's crash loop, or the incident itself. */
   readonly first: ClusterEvent | undefined;
   /** The instance that still ran when its replacement crashed. */
   readonly old: StateWithEvent | undefined;
-  /** When the LRP of that time was created, or else 0. */
+  /** When the LRP that existed at the time was created, or 0 if unknown. */
   readonly bornAt: Millis;
   /** The time of the incident, or else `at`. */
   readonly focusAt: Millis;
   readonly cellId: string | undefined;
-  /** Whose lines belong to the story. */
+  /** The workload whose logs are shown. */
   readonly workload: { readonly kind: 'lrp' | 'task'; readonly name: string } | undefined;
 }
 
@@ -57,7 +57,7 @@ function isOf(event: ClusterEvent, kind: StoryKind, name: string): boolean {
   return topic === 'schedule' || (topic === 'task' && event.subject !== name);
 }
 
-/** Undefined: neither a record nor an event has the name. */
+/** Returns undefined if no record or event has this name. */
 export function kindOf(
   state: ClusterState,
   name: string,
@@ -83,7 +83,7 @@ export function kindOf(
 export const alertSubject = (event: ClusterEvent): string | undefined =>
   event.type === 'alert.sent' ? eventFacts(event).subject?.split(':')[0] : undefined;
 
-/** 0 is no trouble. A crash or a loss says more than what follows from it. */
+/** An event's significance, or 0 if it is not a problem. Crashes and host losses outrank their consequences. */
 function weightOf(event: ClusterEvent): number {
   const { type, cellId } = event;
   if (
@@ -108,7 +108,7 @@ export function storyContextOf(state: ClusterState, question: Question): StoryCo
   const allEvents = withLateCrashes([...state.events.values()]);
   const recorded = recordedEvents(state, kind, name).filter((event) => isMeant(event.subject));
   const told = allEvents.flatMap((event) => {
-    // A restore leaves a gap in the events of everything.
+    // A restore leaves a gap in every subject's events.
     if (event.type === 'backup.restored' && event.cause) return { ...event, type: 'events.dropped' as const };
     const isOwn = isOf(event, kind, name) && (namesOf(event)?.some(isMeant) ?? true);
     return isOwn || (event.type === 'events.dropped' && event.subject === name) ? event : [];
@@ -117,7 +117,7 @@ export function storyContextOf(state: ClusterState, question: Question): StoryCo
   const bornAt = own[0]?.type === 'lrp.desired' ? own[0].at : 0;
   const statesOf = (time: Millis): StateWithEvent[] =>
     statesAt(kind, time, own, recorded).filter((one) => isMeant(one.name));
-  // The page shows whole seconds, and all that happened in one belongs to it.
+  // Times are shown in whole seconds, so include everything within that second.
   const until = at % 1_000 === 0 ? at + 999 : at;
   const states = statesOf(until).map((one) => (kind === 'lrp' ? one : withItsHost(allEvents, one, until)));
   const onCell =
@@ -136,12 +136,12 @@ export function storyContextOf(state: ClusterState, question: Question): StoryCo
   const nearest = isRestore(gapIn(own, at, at)) ? undefined : incidentOf(at, troubles, states);
   const incident = nearest && originOf(own, nearest);
   const run = incident?.type === 'schedule.failed' ? taskOfRun(own, incident) : undefined;
-  // The host and the run are those of the incident, and not those of the time.
+  // Use the host and run at the time of the incident, not at the requested time.
   const then =
     incident === undefined ? states : kind === 'schedule' ? [run && knownBy(run)] : statesOf(incident.at);
   const only = then.length === 1 ? then[0] : undefined;
   const cellId = kind === 'cell' ? name : (incident?.cellId ?? only?.cellId);
-  // A run that is over has its lines and metrics at its end.
+  // For a finished run, show the logs and metrics from when it ended.
   const endedAt = kind !== 'lrp' && only?.state === 'completed' ? only.since : undefined;
   const focusAt = incident?.at ?? endedAt ?? at;
   const workload = workloadOf(kind, subject, incident, only);
@@ -179,7 +179,7 @@ function withItsHost(allEvents: readonly ClusterEvent[], task: StateWithEvent, a
   return (last?.type === 'cell.lost' && last.at > task.since && knownBy(last, task.name)) || task;
 }
 
-/** A name may be used again after a removal. Only the LRP of that time belongs to the story. */
+/** A name can be reused after a removal, so keep only the events of the LRP that existed at the time. */
 function oneLife(events: readonly ClusterEvent[], at: Millis): ClusterEvent[] {
   const from = Math.max(
     0,
@@ -189,20 +189,20 @@ function oneLife(events: readonly ClusterEvent[], at: Millis): ClusterEvent[] {
   return events.slice(from, next < 0 ? undefined : next);
 }
 
-/** The trouble that the question is about. */
+/** Picks the incident that best matches the requested time. */
 function incidentOf(
   at: Millis,
   problems: readonly ClusterEvent[],
   states: readonly StateWithEvent[],
 ): ClusterEvent | undefined {
-  // What is still down then has its reason in an earlier event, and not in a later one or in an alert.
+  // Anything still down at the time is explained by an earlier event, not by a later one or an alert.
   const down = states.filter((one) => one.state !== 'running' && weightOf(one.event) > 0);
   const isTooLate = (event: ClusterEvent): boolean =>
     down.some(({ name }) => event.type === 'alert.sent' || (event.at > at && name === event.subject));
   const near = problems.filter(
     (event) => event.at >= at - beforeMs && event.at <= at + afterMs && !isTooLate(event),
   );
-  // Each step of weight counts as two minutes. The loss of a host says more than the crashes around it.
+  // Each weight level is worth two minutes of distance. A host loss outranks the crashes around it.
   const distance = (event: ClusterEvent): number =>
     Math.abs(event.at - at) - 120_000 * (event.type === 'cell.lost' ? 3 : weightOf(event));
   return [...near, ...down.map(({ event }) => event)].sort((a, b) => distance(a) - distance(b))[0];
@@ -226,11 +226,11 @@ function withRecorded(told: readonly ClusterEvent[], recorded: readonly ClusterE
   return [...told, ...recorded.filter((event) => !isTold(event))].sort((a, b) => a.at - b.at);
 }
 
-/** A young cluster has nothing older, so there the minutes before the time need no events. */
+/** Whether the time predates the event log. The preceding window matters only if events were pruned. */
 export const isBeforeEvents = ({ allEvents, areEventsCut, at }: StoryContext): boolean =>
   at - (areEventsCut ? beforeMs : 0) < (allEvents[0]?.at ?? Infinity);
 
-/** The period of `events.dropped` that reaches into this one. */
+/** Finds the last `events.dropped` gap that overlaps this period. */
 export const gapIn = (own: readonly ClusterEvent[], since: Millis, until: Millis): ClusterEvent | undefined =>
   own.findLast(
     (one) => one.type === 'events.dropped' && one.at >= since && (eventFacts(one).since ?? one.at) <= until,

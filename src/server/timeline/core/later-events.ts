@@ -1,14 +1,14 @@
-/** Chooses the events of a story: what followed its incident, and what else happened on its host. */
+/** Selects the events to show: those after the incident, and others on its host. */
 import type { ClusterEvent, EventType } from '../../../model/event.ts';
 import { eventFacts, isFailedTask, sourceOf } from '../../../model/event-facts.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { alertSubject, minutesOf, type StoryContext } from './context.ts';
 import { isChange } from './outage.ts';
 
-/** The end of the story. An alert or a rollback may take some minutes. */
+/** The end of the reported period, allowing time for an alert or a rollback. */
 export const endOf = ({ at, focusAt }: StoryContext): Millis => Math.max(at, focusAt) + 30 * 60_000;
 
-/** When the host of the incident is lost once more, another story begins. */
+/** Finds the host's next outage, which is a separate incident. */
 export function nextLoss(context: StoryContext): ClusterEvent | undefined {
   const { allEvents, cellId, focusAt } = context;
   const later = allEvents.filter(
@@ -18,7 +18,7 @@ export function nextLoss(context: StoryContext): ClusterEvent | undefined {
   return back && later.find(({ type, at }) => type === 'cell.lost' && at > back.at);
 }
 
-/** All that followed the incident, or else the time. */
+/** Returns the events after the incident, or after the requested time if there is none. */
 export function laterEvents(context: StoryContext): ClusterEvent[] {
   const { kind, name, incident, first, focusAt, cellId, allEvents, own } = context;
   const isLoss = incident?.type === 'instance.suspect' || incident?.type === 'cell.lost';
@@ -45,7 +45,7 @@ export function laterEvents(context: StoryContext): ClusterEvent[] {
   return [...own.filter(isThen), ...moved, ...others].sort((a, b) => a.at - b.at);
 }
 
-/** The event after each of these says more. */
+/** Intermediate events, hidden because the next event is more informative. */
 const steps: readonly EventType[] = [
   'instance.placed',
   'instance.evacuating',
@@ -56,10 +56,10 @@ const isStep = ({ type, cause, actor }: ClusterEvent): boolean =>
   steps.includes(type) ||
   (type === 'instance.retired' && actor === undefined && [undefined, 'replaced'].includes(cause?.code));
 
-/** The end of an update or a restart that went well. */
+/** Whether the event marks a successful update or restart. */
 export const isGoodEnd = (event: ClusterEvent): boolean => eventFacts(event).isDone === true;
 
-/** The starts and stops that a change asks for are no news, unless something has gone wrong since. */
+/** Hides the starts and stops caused by a change, unless something has gone wrong since. */
 function withoutRoutine(sequel: readonly ClusterEvent[]): ClusterEvent[] {
   let isPlanned = false;
   return sequel.filter((event) => {
@@ -88,7 +88,7 @@ export function shownLaterEvents(sequel: readonly ClusterEvent[]): {
 const hostEventsMax = 4;
 const onHost: readonly EventType[] = ['task.started', 'volume.backup', 'volume.copied'];
 
-/** Of others on the host. Trouble comes first, and then what is nearest in time. */
+/** Returns other events on the host, preferring problems and then those closest in time. */
 export function hostEvents(
   context: StoryContext,
   cellId: string,

@@ -5,21 +5,21 @@ import { eventFacts, isFailedTask } from '../../../model/event-facts.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { knownBy, namesOf } from './states.ts';
 
-/** Two events about the same thing are at most so far apart. */
+/** Maximum gap between two events that describe the same occurrence. */
 const echoMs = 60_000;
-/** Crashes that are further apart are no loop. The longest pause between two starts is 16 minutes. */
+/** Crashes further apart than this are not a loop. The maximum restart backoff is 16 minutes. */
 const loopGapMs = 20 * 60_000;
 
 const shareInstance = (a: ClusterEvent, b: ClusterEvent): boolean =>
   namesOf(a)?.some((name) => namesOf(b)?.includes(name)) === true;
 
-/** Somebody has changed the LRP. */
+/** Whether the event is a user's change to the LRP. */
 export const isChange = ({ type, actor }: ClusterEvent): boolean =>
   type.startsWith('lrp.') && actor !== undefined;
 
 /**
- * A crash is reported late while the agent or all servers are away. This puts it at its own time. A wrong clock of the
- * cell moves nothing, because then no event shows such a return.
+ * Backdates crashes that were reported late because the agent or all servers were down. Requires a matching reconnect
+ * or election event, so a wrong cell clock moves nothing.
  */
 export function withLateCrashes(allEvents: readonly ClusterEvent[]): ClusterEvent[] {
   const returns = allEvents.filter(({ type }) =>
@@ -39,7 +39,7 @@ export function withLateCrashes(allEvents: readonly ClusterEvent[]): ClusterEven
   return all.sort((a, b) => a.at - b.at);
 }
 
-/** The end of the task of a failed run. Undefined: the run had no task. */
+/** Returns the final task event of a failed run, or undefined if the run had no task. */
 export function taskOfRun(own: readonly ClusterEvent[], failed: ClusterEvent): ClusterEvent | undefined {
   const before = own.findLast(
     (one) =>
@@ -50,7 +50,10 @@ export function taskOfRun(own: readonly ClusterEvent[], failed: ClusterEvent): C
   return before?.type.startsWith('task.') && failed.at - before.at < echoMs ? before : undefined;
 }
 
-/** A schedule repeats the failure of its task, and a host that returns from a power cut reports its containers as crashed. */
+/**
+ * Traces an event to its origin: a schedule failure to its task, and a crash reported after a power cut to the host
+ * loss.
+ */
 export function originOf(own: readonly ClusterEvent[], event: ClusterEvent): ClusterEvent {
   if (event.type === 'schedule.failed') {
     const task = taskOfRun(own, event);
@@ -63,7 +66,7 @@ export function originOf(own: readonly ClusterEvent[], event: ClusterEvent): Clu
   return loss?.type === 'instance.suspect' ? loss : event;
 }
 
-/** How a container ends when its host goes down. */
+/** Whether the exit is consistent with a host shutdown. */
 const mayBeShutdown = ({ cause }: ClusterEvent): boolean =>
   cause?.code === 'vanished' ||
   (cause?.code === 'exited' && [0, 137, 143, 255].includes(Number(cause['status'])));
@@ -73,7 +76,7 @@ const isThere =
   (other: ClusterEvent): boolean =>
     other.cellId === event.cellId && shareInstance(other, event);
 
-/** The first crash of the loop that has this one. A change of the LRP begins a new loop. */
+/** Returns the first crash of the incident's crash loop. A change to the LRP starts a new loop. */
 export function firstOfLoop(own: readonly ClusterEvent[], incident: ClusterEvent): ClusterEvent {
   let first = incident;
   if (incident.type !== 'instance.crashed') return first;
@@ -89,9 +92,10 @@ export function firstOfLoop(own: readonly ClusterEvent[], incident: ClusterEvent
 }
 
 /**
- * When the instance was ready again. `never`: no later event shows that. `unknown`: it was stopped, or events are gone.
+ * Returns when the instance was ready again, `never` if no later event shows it, or `unknown` if it was stopped or
+ * events are missing.
  *
- * @param later the events of its LRP from the start of the outage on
+ * @param later the LRP's events since the outage began
  */
 export function recoveryTime(
   later: readonly ClusterEvent[],
@@ -104,7 +108,8 @@ export function recoveryTime(
     if (!isOwn(event)) continue;
     if (event.type === 'instance.completed' || event.cause?.code === 'scaled') return 'unknown';
     if (knownBy(event)?.state !== 'running' || eventFacts(event).isRestarted) continue;
-    // A start that crashes within a minute ends no outage. Nor does a host that returns without its containers.
+    // A start that crashes within a minute does not end the outage, nor does a host that returns without its
+    // containers.
     const crash = later.find(
       (one, at) => at > place && one.type === 'instance.crashed' && isOwn(one) && !eventFacts(one).isOld,
     );

@@ -1,4 +1,4 @@
-/** What records still show of the past, in the form of events. They outlast the event log. */
+/** Reconstructs past events from records, which outlast the event log. */
 import type { StoryKind } from '../../../api/timeline/story-command.ts';
 import type { ClusterEvent, EventType } from '../../../model/event.ts';
 import { taskSucceeded } from '../../../model/event-facts.ts';

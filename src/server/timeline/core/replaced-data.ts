@@ -1,4 +1,4 @@
-/** Says who gave a service other data. Otherwise a takeover reads as a failover that lost nothing. */
+/** Reports who replaced a service's data, so that a takeover is not mistaken for a lossless failover. */
 import { atText } from '../../../api/moments.ts';
 import { personOf } from '../../../api/status/event-text.ts';
 import type { ClusterEvent, EventType } from '../../../model/event.ts';
@@ -23,7 +23,7 @@ export function replacedDataTexts(
   const volumesOf = (guid: string): string[] => volumesKept(state, guid as ProcessGuid).map(volumeText);
   const own = kind === 'lrp' ? volumesOf(name) : [];
   const losses = [incident ?? [], sequel].flat().filter(({ type }) => type === 'instance.suspect');
-  // At night the takeover may come hours later, so the whole outage counts.
+  // A manual takeover may come hours later, so search the whole outage.
   const isInOutage = ({ subject, at }: ClusterEvent): boolean =>
     losses.some(
       (loss) =>

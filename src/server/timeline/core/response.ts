@@ -18,12 +18,12 @@ export function responseText(
   incident: ClusterEvent,
   sequel: readonly ClusterEvent[],
 ): string | undefined {
-  // What starts after somebody changed the LRP is not Skep's answer to the incident.
+  // Starts after a user's change are not part of Skep's response to the incident.
   const changedAt = sequel.find(isChange)?.at ?? Infinity;
   const unaided = [...new Set([context.first ?? incident, ...sequel.filter(({ at }) => at < changedAt)])];
   const back = unaided.find((event) => eventFacts(event).returnsTo !== undefined);
   const alert = sequel.find((event) => event.type === 'alert.sent' && !eventFacts(event).isResolved);
-  // What starts after a rollback is the earlier definition.
+  // Starts after a rollback run the earlier definition, so they are not restarts.
   const before = unaided.filter(({ at }) => at < (back?.at ?? Infinity) || back === incident);
   const did = [
     incident.type === 'cell.lost' ? undefined : restartText(context, incident, before),
@@ -83,7 +83,7 @@ export function unplacedText(incident: ClusterEvent, sequel: readonly ClusterEve
     sequel.find(
       ({ type, at }) => type === 'instance.running' && at > incident.at && incident.type !== 'cell.lost',
     )?.at ?? Infinity;
-  // An instance that loses its place has the cell, and one that the auction refuses has none.
+  // The event has a `cellId` if the instance was evicted, and none if scheduling failed.
   const event = sequel.find(
     ({ type, at, cellId, cause }) =>
       type === 'instance.unplaced' &&
@@ -106,7 +106,7 @@ const backText = (name: string, since: number, at: number): string =>
 
 const outages = ['instance.crashed', 'instance.suspect', 'instance.unready'];
 
-/** Of a lost host, its own return and that of its instances. The longest outage comes first. */
+/** Describes recovery times. For a lost host, covers the host and its instances, longest outage first. */
 export function outageTexts(
   state: ClusterState,
   context: StoryContext,
@@ -116,7 +116,7 @@ export function outageTexts(
   const { allEvents, own, first = incident } = context;
   const isHost = incident.type === 'cell.lost';
   const { isOld, isRestarted } = eventFacts(incident);
-  // The seconds between two crashes of a loop are no end of it.
+  // A brief run between two crashes of a loop is not a recovery.
   const isLoop =
     first !== incident ||
     sequel.some(
@@ -158,7 +158,7 @@ export function outageTexts(
   ];
 }
 
-/** An event may be missing, as in a storm of starts. The record says how it is now. */
+/** Checks the current record, since events may be dropped during a burst of starts. */
 function isDown({ actual }: ClusterState, name: string): boolean {
   const [guid, index] = name.split('/');
   const slots = actual.get(guid as ProcessGuid)?.get(Number(index));

@@ -1,9 +1,9 @@
-/** In which state instances, tasks and cells were at a time, by their events. */
+/** Reconstructs the past state of instances, tasks and cells from their events. */
 import type { PastState } from '../../../api/timeline/story-shapes.ts';
 import type { ClusterEvent, EventType } from '../../../model/event.ts';
 import { eventFacts, isFailedTask } from '../../../model/event-facts.ts';
 
-/** With the event that led to it. */
+/** A past state and the event that caused it. */
 export interface StateWithEvent extends PastState {
   readonly event: ClusterEvent;
 }
@@ -27,7 +27,7 @@ const states: Partial<Record<EventType, string>> = {
   'cell.lost': 'lost',
 };
 
-/** Skep has stopped an instance that is still wanted, and no replacement ran first. */
+/** Whether Skep stopped a desired instance before a replacement was running. */
 export function isForcedOut(event: ClusterEvent): boolean {
   if (event.type !== 'instance.retired' && event.type !== 'instance.unplaced') return false;
   const code = event.cause?.code ?? '';
@@ -52,11 +52,11 @@ interface Slots {
   old?: StateWithEvent | undefined;
 }
 
-/** @param events of one LRP, up to the time in question */
+/** @param events one LRP's events, up to the requested time */
 export function instanceStates(events: readonly ClusterEvent[]): StateWithEvent[] {
   const all = new Map<string, Slots>();
   for (const event of events) {
-    // After a gap, what was known may be wrong.
+    // Earlier state is unreliable after a gap.
     if (['events.dropped', 'lrp.desired', 'lrp.removed'].includes(event.type)) all.clear();
     if (!event.type.startsWith('instance.')) continue;
     const names = namesOf(event);
@@ -66,14 +66,14 @@ export function instanceStates(events: readonly ClusterEvent[]): StateWithEvent[
       if ([current?.cellId, old?.cellId].includes(event.cellId ?? '')) all.delete(name);
   }
   return [...all.values()].flatMap(({ current, old }) =>
-    // A crash of the replacement is worth knowing, also while the old instance serves.
+    // Show a crashed replacement even while the old instance is serving.
     [old, current].flatMap((one) =>
       one === undefined || (one === old && current?.state === 'running') ? [] : one,
     ),
   );
 }
 
-/** Undefined: the event is about several instances, and does not say which. */
+/** Returns undefined if the event covers several instances without listing them. */
 export function namesOf(event: ClusterEvent): string[] | undefined {
   if (event.subject.includes('/')) return [event.subject];
   return eventFacts(event).indexes?.map((index) => `${event.subject}/${index}`);

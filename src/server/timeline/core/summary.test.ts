@@ -1,4 +1,4 @@
-/** What the first sentences of a story say about an outage. */
+/** Tests how the `skep why --at` summary describes an outage. */
 import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../../test/kit/builders.ts';
 import {
@@ -29,14 +29,14 @@ test('a failing readiness check is the incident, and such an instance does not c
   expect(page).toContain('03:09:57  web/0: asked to run it, by ann');
 });
 
-test('an instance is back when it is ready, and not when it starts', () => {
+test('an instance recovers when it becomes ready, not when it starts', () => {
   const starts = { ...runs('03:10:05'), cause: { code: 'unready' } };
   const events = [...begun, killed('03:10:00'), starts, event('03:11:33', 'instance.ready', 'web/0')];
   expect(tell(events, '03:10:00').page).toContain('web/0 recovered after 1 min 33 s, at 03:11:33.');
   expect(tell(events.slice(0, -1), '03:10:00').page).toContain('web/0 has not recovered since.');
 });
 
-test('each time in a crash loop gives the same restarts and the same alert', () => {
+test('reports the same restarts and alert for any time within a crash loop', () => {
   const loop = [10, 11, 12, 13].flatMap((minute) => [killed(`03:${minute}:00`), runs(`03:${minute}:01`)]);
   for (const time of ['03:10:00', '03:14:00'])
     expect(tell([...begun, ...loop, alert('03:10:30', 'web')], time).page).toContain(
@@ -44,12 +44,12 @@ test('each time in a crash loop gives the same restarts and the same alert', () 
     );
 });
 
-test('the state of a second is the one at its end', () =>
+test('uses the state at the end of the requested second', () =>
   expect(tell([...begun, killed('03:10:00.100'), runs('03:10:01.700')], '03:10:01').states).toMatchObject([
     { state: 'running' },
   ]));
 
-test('a failed run keeps its own host and lines, also after a later run', () => {
+test('a failed run keeps its own host and logs after a later run', () => {
   const [failed, later] = ['dump-20260301-031000', 'dump-20260301-031300'];
   const events = [
     event('03:10:20', 'task.completed', failed, { cellId: 'a', message: 'failed: no space' }),
@@ -80,15 +80,18 @@ const outage = [
   runs('03:11:33'),
 ];
 
-test.each(['03:11:00', '03:12:00'])('at %s a power cut is the loss of the host, and no crash', (time) => {
-  const { page } = tell(outage, time);
-  expect(page).toContain('\n  web/0 lost its host a at 03:10:00.');
-  expect(page).toContain('Scheduling failed at 03:09:59: web/0 cannot be scheduled: no cell has tag b.');
-  expect(page).toContain('web/0 recovered after 1 min 33 s');
-  expect(page).not.toContain('kept the instance');
-});
+test.each(['03:11:00', '03:12:00'])(
+  'at %s, reports a power cut as a host loss rather than a crash',
+  (time) => {
+    const { page } = tell(outage, time);
+    expect(page).toContain('\n  web/0 lost its host a at 03:10:00.');
+    expect(page).toContain('Scheduling failed at 03:09:59: web/0 cannot be scheduled: no cell has tag b.');
+    expect(page).toContain('web/0 recovered after 1 min 33 s');
+    expect(page).not.toContain('kept the instance');
+  },
+);
 
-test('the page of a lost host says what stayed down, and promises no replacement', () => {
+test("a lost host's report shows what stayed down and does not promise a replacement", () => {
   const { page, next } = tell(outage, '03:10:00', { question: { name: 'a' } });
   expect(page).toContain('a recovered after 1 min 31 s');
   expect(page).toContain('web/0 recovered after 1 min 33 s');
@@ -97,7 +100,7 @@ test('the page of a lost host says what stayed down, and promises no replacement
   expect(next.join()).toContain('skep events --host a --since');
 });
 
-test('a stop by a person comes first, and the future is not called calm', () => {
+test('leads with a manual stop, and makes no claim about the future', () => {
   const events = [
     ...begun,
     event('03:10:00', 'lrp.changed', 'web', {
@@ -111,7 +114,7 @@ test('a stop by a person comes first, and the future is not called calm', () => 
   expect(page).not.toContain('after it');
 });
 
-test('a minute without a reading has its column', () => {
+test('keeps the column for a minute with no sample', () => {
   const usage = series('web/0', 1, 2, 3);
   const evidence = { usage: { ...usage, points: usage.points.toSpliced(1, 1) } };
   expect(tell(begun, '03:12:00', { evidence }).page).toMatch(/03:10 +03:11 +03:12\n +memory +1\S* +- +3/);
@@ -122,7 +125,7 @@ test('the page names the sidecar that was killed', () =>
     /^Sidecar proxy of web\/0 was OOM-killed/,
   ));
 
-test('an update that went well is one line', () => {
+test('shows a successful update as one line', () => {
   const message = 'the update to version 2 that bob asked for has ended: 1 of 1 instances are new';
   const ended = event('03:05:09', 'lrp.changed', 'web', {
     message,
@@ -132,7 +135,7 @@ test('an update that went well is one line', () => {
   expect(page).toContain('Later events\n  03:05:00  update to version 2: image web:1 → web:2, by bob\n\n');
 });
 
-test('a crash of a replacement says that the old instance ran, and its rollback is no restart', () => {
+test("a replacement's crash notes the running old instance, and its rollback is not called a restart", () => {
   const events = [
     ...begun,
     update,
@@ -147,7 +150,7 @@ test('a crash of a replacement says that the old instance ran, and its rollback 
   expect(page).not.toContain('recovered');
 });
 
-test('a name that is used again is two services', () => {
+test('treats a reused name as two separate services', () => {
   const events = [
     ...begun,
     killed('03:05:00'),
@@ -162,7 +165,7 @@ test('a name that is used again is two services', () => {
   );
 });
 
-test('neighbours that used next to nothing are left out, with their starts', () => {
+test('omits nearly idle neighbours and their starts', () => {
   const idle = series('idle/0', 1);
   const byMemory = [series('db/0', 30), { ...idle, total: { ...idle.total, cpuPeakPercent: 1 } }];
   const { page } = tell([...begun, runs('03:11:00', 'idle/0'), runs('03:11:00', 'db/0')], '03:12:00', {
@@ -172,7 +175,7 @@ test('neighbours that used next to nothing are left out, with their starts', () 
   expect(page).not.toContain('idle');
 });
 
-test('a crash while no server ran has its own time, but a wrong clock of the cell moves nothing', () => {
+test('backdates a crash during a server outage, but ignores a wrong cell clock', () => {
   const late = [...begun, killed('03:12:02', { endedAt: at('03:10:00') }), runs('03:12:03')];
   const { page } = tell([...late, event('03:12:00', 'brain.elected', 's')], '03:11:00');
   expect(page).toContain('OOM-killed at 03:10:00 on a.\n  Skep only detected this at 03:12:02');
@@ -181,13 +184,13 @@ test('a crash while no server ran has its own time, but a wrong clock of the cel
   expect(tell(late, '03:11:00').incident?.at).toBe(at('03:12:02'));
 });
 
-test('a loss that is long over gives way to a nearer crash, and a page says when it is about another time', () => {
+test('prefers a nearby crash to an old host loss, and notes when the incident is at another time', () => {
   const question = { name: 'a' };
   expect(tell([...outage, killed('03:20:00')], '03:21:00', { question }).incident?.at).toBe(at('03:20:00'));
   expect(tell(outage, '03:24:00', { question }).page).toContain('14 min before the time you specified');
 });
 
-test('the alert of a second loss is no answer to the first', () => {
+test("does not attribute a second outage's alert to the first", () => {
   const events = [...outage, event('03:13:00', 'cell.lost', 'a', { cellId: 'a' }), alert('03:13:30', 'a')];
   const { page } = tell(events, '03:10:01', { question: { name: 'a' } });
   expect(page).toContain('a went down again at 03:13:00');
@@ -207,7 +210,7 @@ const drained = [
 ];
 
 test.each(['03:10:05', '03:11:00'])(
-  'at %s a drain by force is the incident, and not a healed crash',
+  'at %s, picks a forced drain as the incident over a recovered crash',
   (time) => {
     const { page } = tell(drained, time);
     expect(page).toContain('Skep stopped web/0 at 03:10:01 on a: host a is being forcibly drained.');
@@ -221,12 +224,12 @@ test('the page of a drained host says who drained it', () =>
     'ann started the drain at 03:10:00',
   ));
 
-test('a refusal at the time wins against a crash that is long over', () => {
+test('prefers a current scheduling failure to an old crash', () => {
   const refused = event('03:10:00', 'instance.unplaced', 'web/0');
   expect(tell([...drained.slice(0, 4), refused], '03:10:01').incident).toEqual(refused);
 });
 
-test('the time that a restore has lost is unknown', () => {
+test('reports the period lost in a restore as unknown', () => {
   const restored = event('03:12:00', 'backup.restored', 's', {
     cause: { code: 'restored', since: at('03:08:00') },
   });
@@ -235,7 +238,7 @@ test('the time that a restore has lost is unknown', () => {
   expect(story.page).toContain('The cluster was restored at 03:12:00, and events since 03:08:00 were lost.');
 });
 
-test('a drain by force that stops two old instances has its length, and later crashes are no part of it', () => {
+test('reports the downtime of a forced drain of two old instances, excluding later crashes', () => {
   const cause = { code: 'drained-by-force', cellId: 'a', isOld: true, indexes: [0, 1] };
   const stop = event('03:10:01', 'instance.retired', 'web', { cellId: 'a', count: 2, cause });
   const events = [
@@ -252,7 +255,7 @@ test('a drain by force that stops two old instances has its length, and later cr
   expect(tell(events, '03:10:45', { question: { name: 'a', kind: 'cell' } }).incident).toEqual(stop);
 });
 
-test('two crashes with a long run between them are no loop', () => {
+test('two crashes with a long run between them are not a loop', () => {
   const { page } = tell(
     [...begun, killed('03:00:00'), runs('03:00:01'), killed('03:12:00'), runs('03:12:02')],
     '03:12:00',
@@ -260,7 +263,7 @@ test('two crashes with a long run between them are no loop', () => {
   expect(page).toContain('Skep restarted it.\n  web/0 recovered after 2 s');
 });
 
-test('a task on a lost host is not calm', () => {
+test('reports a task on a lost host as an incident', () => {
   const events = [
     event('03:00:00', 'task.started', 'job', { cellId: 'a' }),
     event('03:10:00', 'cell.lost', 'a', { cellId: 'a' }),
@@ -269,7 +272,7 @@ test('a task on a lost host is not calm', () => {
   expect(story).toMatchObject({ verdict: 'trouble', states: [{ name: 'job', state: 'lost' }] });
 });
 
-test('an instance without its image has not crashed', () => {
+test('reports a missing image as a failed start, not a crash', () => {
   const failed = event('03:10:00', 'instance.crashed', 'web/0', { cause: { code: 'image-not-found' } });
   expect(tell([...begun, failed], '03:10:00').summary[0]).toMatch(/^web\/0 failed to start/);
 });
@@ -291,7 +294,7 @@ const lost = [
 ];
 
 test.each(['web', 'a'])(
-  'the page of %s says who took over, also hours later, and what is missing',
+  'the report for %s shows who took over the volume and what was lost, even hours later',
   (name) => {
     const takeover = (time: string, volume: string, actor: string) =>
       event(time, 'volume.takeover', volume, { actor, message: 'b took over. Later writes are missing' });
@@ -310,9 +313,12 @@ test.each(['web', 'a'])(
   },
 );
 
-test.each(['web', 'a'])('on the page of %s, a replacement that crashes at once is not back', (name) => {
-  const events = [...lost, runs('03:10:01', 'web/0', 'b'), { ...killed('03:10:02'), cellId: 'b' }];
-  const pageOf = (all: typeof events) => tell(all, '03:10:00', { question: { name } }).page;
-  expect(pageOf(events)).toContain('web/0 has not recovered since');
-  expect(pageOf([...events, runs('03:12:00', 'web/0', 'b')])).toContain('web/0 recovered after 2 min');
-});
+test.each(['web', 'a'])(
+  'the report for %s does not treat a replacement that crashes immediately as recovered',
+  (name) => {
+    const events = [...lost, runs('03:10:01', 'web/0', 'b'), { ...killed('03:10:02'), cellId: 'b' }];
+    const pageOf = (all: typeof events) => tell(all, '03:10:00', { question: { name } }).page;
+    expect(pageOf(events)).toContain('web/0 has not recovered since');
+    expect(pageOf([...events, runs('03:12:00', 'web/0', 'b')])).toContain('web/0 recovered after 2 min');
+  },
+);

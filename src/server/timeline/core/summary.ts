@@ -1,4 +1,4 @@
-/** The conclusion of a story. It says what came after what, and never that one caused the other. */
+/** The summary of `skep why --at`. It states the order of events and never claims causation. */
 import { atText, sinceText } from '../../../api/moments.ts';
 import { eventText, personOf } from '../../../api/status/event-text.ts';
 import type { Change, Story } from '../../../api/timeline/story-shapes.ts';
@@ -91,7 +91,7 @@ function incidentText(event: ClusterEvent): string {
   if (type !== 'instance.crashed') return `${subject} ${when}: ${text}`;
   if (!hasStarted(cause?.code)) return `${subject} failed to start ${when}: ${text}`;
   if (cause?.code !== 'out-of-memory') return `${subject} crashed ${when}: ${text}`;
-  // Only a child may have been killed. Then the text goes on with how the main process ended.
+  // If only a child process was killed, the text also says how the main process exited.
   const who = sidecar === undefined ? subject : `Sidecar ${sidecar} of ${subject}`;
   return `${who} was OOM-killed ${when}${text.includes(',') ? `: ${text}` : ''}`;
 }
@@ -156,7 +156,7 @@ function stopText({ own, at, name }: StoryContext): string | undefined {
   return isStop ? `${name} was stopped ${atText(last.at)}${byText(last.actor)}` : undefined;
 }
 
-/** The drain of the cell of the story, or the one that has stopped its instances. */
+/** Describes the drain of the subject cell, or the drain that stopped the subject's instances. */
 function drainText({ kind, allEvents, incident, cellId, at }: StoryContext): string | undefined {
   const isCause = incident !== undefined && isForcedOut(incident);
   if (kind !== 'cell' && !isCause) return undefined;
@@ -225,7 +225,7 @@ function absenceText(state: ClusterState, context: StoryContext): string {
     : unknown;
 }
 
-/** The nearest one at any time. */
+/** Returns the closest problem, however distant. */
 export const otherProblem = ({ troubles, at }: StoryContext): ClusterEvent | undefined =>
   troubles.toSorted((a, b) => Math.abs(a.at - at) - Math.abs(b.at - at))[0];
 

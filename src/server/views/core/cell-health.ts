@@ -1,4 +1,4 @@
-/** How a cell is, and why, for its row. */
+/** Determines a cell's health and the reason shown in its row. */
 
 import { diskBadPercent, diskWarnPercent } from '../../../api/cells/host-inspection.ts';
 import { hostProblemText } from '../../../api/status/status-text.ts';
@@ -13,11 +13,11 @@ export interface CellSituation {
   readonly state: string;
   readonly presence: CellPresence | undefined;
   readonly spec: CellSpec | undefined;
-  /** Instances and tasks. */
+  /** Number of instances and tasks. */
   readonly work: number;
-  /** Some names of them, if the cell is lost. */
+  /** A few of their names, if the cell is lost. */
   readonly ran: readonly string[];
-  /** How full the fullest disk is. Undefined: nobody knows. */
+  /** Usage of the fullest disk, if known. */
   readonly diskPercent?: number | null | undefined;
 }
 

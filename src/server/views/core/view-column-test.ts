@@ -1,4 +1,4 @@
-/** Tests for `column:` in a filter: numbers are compared, and text is matched. */
+/** Predicates for `column:` filters, which compare numbers and match text. */
 import type { ViewColumn } from '../../../api/views/view-columns.ts';
 import type { Scalar } from '../../../api/views/view-shapes.ts';
 
@@ -25,7 +25,7 @@ const mbUnits: Readonly<Record<string, number>> = { '': 1, k: 1 / 1_024, m: 1, g
 const plainUnits: Readonly<Record<string, number>> = { '': 1, '%': 1 };
 
 /**
- * The test, or what is wrong with the expression. An unknown value passes only `!text`.
+ * Returns the predicate or an error message. An unknown value matches only `!text`.
  * @param pattern compiles a regular expression, and may throw
  */
 export function parseColumnTest(

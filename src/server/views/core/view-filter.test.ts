@@ -44,7 +44,7 @@ function matches(text: string, row: FilterRow, kind: ViewKind): boolean {
   return parsed.filter.matches(row, now);
 }
 
-describe('what passes', () => {
+describe('matching filters', () => {
   test.each([
     '',
     '   ',
@@ -82,7 +82,7 @@ describe('what passes', () => {
     'ready:no',
     'zone:=',
     'web & crashes:>3 & !running & -l app=shop',
-    // No column is called so: it is text like any other.
+    // No column has this name, so it is treated as plain text.
     '127.0.0.1:61001',
   ])('%s', (text) => expect(matches(text, instance, 'instances')).toBe(true));
 
@@ -92,7 +92,7 @@ describe('what passes', () => {
   );
 });
 
-describe('what does not', () => {
+describe('non-matching filters', () => {
   test.each([
     'running',
     'eb$',
@@ -115,12 +115,13 @@ describe('what does not', () => {
     'instance:cell-3',
   ])('%s', (text) => expect(matches(text, instance, 'instances')).toBe(false));
 
-  test.each(['mem-cap:>0', 'mem-cap:<1', 'age:<100w', 'mem%:>81'])('%s, for what is not known', (text) =>
-    expect(matches(text, cell, 'cells')).toBe(false),
+  test.each(['mem-cap:>0', 'mem-cap:<1', 'age:<100w', 'mem%:>81'])(
+    '%s does not match a cell with missing or lower values',
+    (text) => expect(matches(text, cell, 'cells')).toBe(false),
   );
 });
 
-describe('what is refused, with what is wrong and where', () => {
+describe('invalid filters report the error and its position', () => {
   test.each<[ViewKind, string, RegExp]>([
     ['instances', 'web(', /^"web\(" at character 1 of the filter: /],
     ['instances', 'web & cell[', /^"cell\[" at character 7 of the filter: /],
@@ -152,7 +153,7 @@ describe('what is refused, with what is wrong and where', () => {
   });
 });
 
-test('a filter says whether it lets everything through, and whether time matters', () => {
+test('a filter reports whether it is empty and whether it depends on time', () => {
   const filterOf = (text: string) => {
     const parsed = parseFilter('instances', text, compile);
     return parsed.ok ? { isEmpty: parsed.filter.isEmpty, usesTime: parsed.filter.usesTime } : undefined;
@@ -161,7 +162,7 @@ test('a filter says whether it lets everything through, and whether time matters
   expect(filterOf('web & age:<10m')).toEqual({ isEmpty: false, usesTime: true });
 });
 
-test('columns by id, by title, or by how one begins; the whole name first', () => {
+test('finds columns by ID, title or prefix, preferring an exact match', () => {
   expect(columnNamed('cells', 'mem')?.id).toBe('memoryUsedMb');
   expect(columnNamed('cells', 'MEM%')?.id).toBe('memoryPercent');
   expect(columnNamed('cells', 'memory')?.id).toBe('memoryPercent');
@@ -169,7 +170,7 @@ test('columns by id, by title, or by how one begins; the whole name first', () =
   expect(columnNamed('lrps', 'nothing')).toBeUndefined();
 });
 
-/** Ids and titles of release 0.1.0: programs filter and sort by them. */
+/** Column IDs and titles from release 0.1.0, which scripts filter and sort by. */
 const released: Readonly<Partial<Record<ViewKind, string>>> = {
   cells:
     'cell=CELL state=STATE zone=ZONE instances=INST tasks=TASKS evacuating=LEAVING memoryPercent=MEM% memoryUsedMb=MEM memoryMb=MEM-CAP diskPercent=DISK% containersPercent=SLOTS% address=ADDRESS engine=ENGINE version=VERSION platform=PLATFORM labels=LABELS reason=REASON since=AGE',
@@ -183,7 +184,7 @@ const released: Readonly<Partial<Record<ViewKind, string>>> = {
 };
 
 test.each(viewKinds.filter((kind) => released[kind] !== undefined))(
-  'the released names of columns of %s mean what they meant',
+  'released column names of %s still resolve to the same columns',
   (kind) => {
     for (const column of released[kind]?.split(' ') ?? []) {
       const [id = '', title = ''] = column.split('=');

@@ -1,16 +1,16 @@
 /**
- * What may be typed after `/`, and what it means. Terms that are separated by ` & ` must all hold:
+ * Parses the filter typed after `/`. All terms separated by ` & ` must match:
  *
- *     text            some text column matches this regular expression, capitals or not
- *     !text           none does
- *     -f text         the letters come in this order in some text column, with others between
- *     -l k=v,k!=v,k   labels: equal, not equal (or not there), there
- *     -l k in (a,b)   one of these; `k notin (a,b)`: none of these (or not there)
- *     column:text     this column matches; `column:=text` is equal, `column:!text` does not match
- *     column:>3       numbers: > >= < <= =; sizes as 512m or 2g, ages as 90s, 10m, 2h, 3d, 1w
+ * - `text`: any text column matches this regular expression, ignoring case
+ * - `!text`: no text column matches
+ * - `-f text`: any text column contains these letters in order (fuzzy match)
+ * - `-l k=v,k!=v,k`: a label is equal, is not equal (or absent), or is present
+ * - `-l k in (a,b)`: a label is one of these; `notin` means none of these (or absent)
+ * - `column:text`: this column matches; `column:=text` is equal; `column:!text` does not match
+ * - `column:>3`: compares with > >= < <= =; sizes such as 512m or 2g, ages such as 90s, 10m, 2h, 3d, 1w
  *
- * A column is named by its id or title, or how one begins. The server compiles filters, the terminal only to tell
- * mistakes early; regular expressions come in through `compile`, so that each side says which engine runs them.
+ * A column is named by its ID, its title or a prefix of either. The server runs filters, and the terminal parses them
+ * only to report errors early. Each passes its own regex engine as `compile`.
  */
 
 import { listColumns, metricColumns, type ViewColumn, viewColumns } from '../../../api/views/view-columns.ts';
@@ -25,11 +25,11 @@ export interface FilterRow {
 }
 
 export interface ViewFilter {
-  /** The filter lets everything through. */
+  /** Whether the filter matches every row. */
   readonly isEmpty: boolean;
-  /** Whether rows can pass or fail only because time goes by. */
+  /** Whether a row's result can change with time alone. */
   readonly usesTime: boolean;
-  /** Whether rows can pass or fail only because their CPU or memory changes. */
+  /** Whether a row's result depends on its CPU or memory usage. */
   readonly usesFigures: boolean;
   /** @param now in ms since 1970, for ages */
   matches(row: FilterRow, now: number): boolean;
@@ -41,7 +41,7 @@ export interface FilterRefusal {
   readonly hint: string;
 }
 
-/** Compiles a regular expression that ignores capital letters. Throws an error that says what is wrong. */
+/** Compiles a case-insensitive regular expression. Throws a descriptive error if it is invalid. */
 export type CompileRegex = (source: string) => (text: string) => boolean;
 
 type Test = (row: FilterRow, now: number) => boolean;
@@ -54,7 +54,7 @@ interface Term {
 const termsMax = 16;
 const grammarHint = 'text, !text, -f fuzzy, -l label=value, column:text, column:>3; combine terms with " & "';
 
-/** Used only in this file, to leave the parser with a refusal. */
+/** Internal error used to abort parsing. */
 class Refused extends Error {}
 
 export function parseFilter(
@@ -126,7 +126,7 @@ export function columnNamed(kind: ViewKind, name: string): ViewColumn | undefine
 
 function regex(source: string, compile: CompileRegex): (text: string) => boolean {
   if (source === '') throw new Refused('missing search text');
-  // Text without special characters is searched as it is, which is much faster.
+  // Use a substring search for literal text, which is much faster.
   if (!/[\\^$.*+?()[\]{}|]/.test(source)) {
     const wanted = source.toLowerCase();
     return (text) => text.toLowerCase().includes(wanted);
@@ -189,7 +189,7 @@ function labelTest(kind: ViewKind, selector: string): Test {
   return ({ labels }) => tests.every((test) => test(labels));
 }
 
-/** A label may have the name of something that every object has, such as `constructor`. */
+/** Uses `hasOwn` because a label could be named `constructor`. */
 const labelOf = (labels: FilterRow['labels'], name: string): string | undefined =>
   Object.hasOwn(labels, name) ? labels[name] : undefined;
 

@@ -13,7 +13,7 @@ const discord = (message: AlertMessage): string => (discordBody(message) as { co
 const stringsIn = (value: unknown): string[] =>
   typeof value === 'string' ? [value] : Object.values(value ?? {}).flatMap(stringsIn);
 
-test('a message says what, why, the last lines and the next command', () => {
+test('a message includes the problem, reason, last log lines and next command', () => {
   const affected = ['shop-web', 'shop-db'];
   const text = 'Exited with status 1; next try at 2026-03-01T03:06:00.000Z';
   expect(ntfy(anAlert({ code: 'lrp.unhealthy', affected, text, more: 2 }))).toEqual({
@@ -40,7 +40,7 @@ Skep, server host-a in cluster prod, 2026-03-01 03:05 UTC`,
   });
 });
 
-test('the end of a problem says what it was, asks for nothing, and wakes nobody', () => {
+test('a resolved message restates the problem at low priority, without a next command', () => {
   expect(ntfy(anAlert({ state: 'resolved', lastLines: [] }))).toMatchObject({
     title: 'Resolved: shop-web is down',
     message: expect.stringMatching(
@@ -50,14 +50,14 @@ test('the end of a problem says what it was, asks for nothing, and wakes nobody'
   });
 });
 
-test('a storm lists one problem a line, and counts the rest', () => {
+test('a summary lists one problem per line and counts the rest', () => {
   const affected = Array.from({ length: 27 }, (_, at) => `s${at} is down`);
   expect(mailBody(anAlert({ code: 'alert.many', affected })).text).toContain(
     '\ns23 is down\ns24 is down and 2 more\n',
   );
 });
 
-test('the JSON of a webhook', () => {
+test('formats the webhook JSON payload', () => {
   const story = 'skep why shop-web --at 2026-03-01T03:00:00Z';
   expect(webhookBody(anAlert({ code: 'lrp.unhealthy' }))).toMatchObject({ data: { story } });
   expect(webhookBody(anAlert())).toEqual({
@@ -82,7 +82,7 @@ test('the JSON of a webhook', () => {
   });
 });
 
-describe('text stays text', () => {
+describe('escaping and size limits', () => {
   const forms = {
     webhookBody,
     ntfy,
@@ -103,7 +103,7 @@ describe('text stays text', () => {
   });
 
   test.each(['x', '"', '`', '@', '<!', '€', '🙂', 'a\n', '\u0001'])(
-    '3 MB of %j fit into every channel',
+    'truncates 3 MB of %j to fit every channel',
     (unit) => {
       const message = alertFullOf(unit.repeat(3e6));
       expect(discord(message).length).toBeLessThanOrEqual(2_000);
@@ -123,11 +123,14 @@ describe('text stays text', () => {
     expect(text).not.toContain('line 0');
   });
 
-  test.each([markdown, discord])('Markdown mentions nobody, and no line ends its block of code', (form) => {
-    const text = form(alertFullOf('@channel _@all <!here> <@U1> <#C1> ```` @everyone'));
-    expect(text).not.toMatch(/@\w|<[!#]/);
-    expect(text.split('\n').filter((line) => line.includes('```'))).toEqual(['```', '```', '```', '```']);
-  });
+  test.each([markdown, discord])(
+    'Markdown disables mentions, and log lines cannot close the code block',
+    (form) => {
+      const text = form(alertFullOf('@channel _@all <!here> <@U1> <#C1> ```` @everyone'));
+      expect(text).not.toMatch(/@\w|<[!#]/);
+      expect(text.split('\n').filter((line) => line.includes('```'))).toEqual(['```', '```', '```', '```']);
+    },
+  );
 
   test('Markdown is escaped outside of code, and a command can be copied', () => {
     const text = '**a** [b](http://c) <i> :100:\n# d\n    - e\n1. f';
@@ -148,11 +151,11 @@ describe('text stays text', () => {
     ]);
   });
 
-  test('Discord is told to mention nobody', () => {
+  test('disables mentions in Discord', () => {
     expect(discordBody(anAlert())).toHaveProperty('allowed_mentions', { parse: [] });
   });
 
-  test('Slack gets text of users only as elements without markup, or escaped', () => {
+  test('sends user text to Slack only as plain elements or escaped', () => {
     const line = '<!channel> *a* & ```';
     const body = slackBody(anAlert({ title: line, lastLines: [line] }));
     expect(body).toMatchObject({ text: '🔴 Error: &lt;\u200b!channel&gt; *a* &amp; ```', mrkdwn: false });
@@ -170,16 +173,16 @@ test.each([
   ['{"message":"no to\\u006ben-1"}', ': no (hidden)'],
   ['<html>404</html>', ''],
   ['a\r\n\u001b[2Jb', ': a b'],
-])('the answer %j is quoted as "%s"', (body, reason) => {
+])('the response %j is quoted as "%s"', (body, reason) => {
   expect(statusText(404, body, ['token-1'])).toBe(`the endpoint returned status 404${reason}`);
 });
 
-test('the end of a problem does not repeat what was down', () => {
+test('a resolved message omits the affected services', () => {
   const { text } = mailBody(anAlert({ state: 'resolved', affected: ['d1 is down'] }));
   expect(text).not.toContain('d1 is down');
 });
 
-test('the end of many problems does not call its explanation a past reason', () => {
+test('a resolved summary has no Original problem label', () => {
   expect(mailBody(anAlert({ state: 'resolved', code: 'alert.many' })).text).not.toContain(
     'Original problem:',
   );

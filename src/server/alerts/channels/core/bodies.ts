@@ -1,4 +1,4 @@
-/** An alert for a webhook, for ntfy and Gotify, and as a mail. */
+/** Formats alerts for webhooks, ntfy, Gotify and email. */
 
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
 import { alertStory } from '../../../../api/alerts/alert-story.ts';
@@ -9,7 +9,7 @@ import { fitted, newestLines, type Parts, partsOf, plainBody, toneOf } from './m
 const moment = (at: number): string => new Date(at).toISOString();
 const name = (text: string): string => cleanLine(text, 200);
 
-/** Programs rely on these fields. The envelope is that of Standard Webhooks. */
+/** These fields are a public contract. The envelope follows Standard Webhooks. */
 export function webhookBody(message: AlertMessage): object {
   const { state, severity, since, hint, more = 0 } = message;
   return {
@@ -34,7 +34,7 @@ export function webhookBody(message: AlertMessage): object {
   };
 }
 
-/** ntfy shows a tag that names an emoji before the title. A warning makes a sound, and the end of a problem none. */
+/** ntfy shows emoji tags before the title. At these priorities, warnings make a sound and resolved alerts do not. */
 const ntfyTones = {
   error: { tag: 'rotating_light', priorityMax: 5 },
   warning: { tag: 'warning', priorityMax: 3 },
@@ -42,7 +42,7 @@ const ntfyTones = {
   test: { tag: 'bell', priorityMax: 5 },
 };
 
-/** ntfy turns a message of 4,096 bytes into an attachment, and push services cut one at 4,000 with its fields. */
+/** ntfy turns a 4,096-byte message into an attachment, and push services truncate the whole payload at 4,000 bytes. */
 const ntfyMaxBytes = 3_500;
 
 const bytesOf = (text: string): number => encodeURIComponent(text).replace(/%../g, '.').length;

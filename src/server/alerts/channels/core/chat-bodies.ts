@@ -1,10 +1,10 @@
-/** An alert for Slack, Mattermost, Discord or Telegram. They take similar requests, but each reads other markup. */
+/** Formats alerts for Slack, Mattermost, Discord and Telegram, which take similar requests but different markup. */
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
 import { fitted, type Paragraph, type Parts, partsOf, plainBody, toneOf } from './message-parts.ts';
 
 const signs = { error: '🔴', warning: '🟡', resolved: '✅', test: '🔔' };
 
-/** Slack's markup cannot be escaped, but it reads none in the elements of a `rich_text` block. */
+/** Slack markup cannot be escaped, but it is not parsed inside `rich_text` elements. */
 export function slackBody(message: AlertMessage): object {
   const { title, body } = partsOf(message);
   const heading = `${signs[toneOf(message)]} ${title}`;
@@ -25,7 +25,7 @@ export function slackBody(message: AlertMessage): object {
   };
 }
 
-/** For Mattermost, and for programs that Skep does not know. Older Mattermosts split a post at 4,000 characters. */
+/** For Mattermost and unknown chat services. Older Mattermost versions split posts at 4,000 characters. */
 export const markdownBody = (message: AlertMessage): object => ({ text: markdown(message, 4_000) });
 
 const suppressEmbeds = 4;
@@ -36,7 +36,7 @@ export const discordBody = (message: AlertMessage): object => ({
   flags: suppressEmbeds,
 });
 
-/** Without `parse_mode` Telegram reads no markup. */
+/** Without `parse_mode`, Telegram treats the message as plain text. */
 export function telegramBody(message: AlertMessage): object {
   const form = (parts: Parts): string =>
     defused(`${signs[toneOf(message)]} ${parts.title}\n\n${plainBody(parts)}`);
@@ -56,11 +56,14 @@ function markdown(message: AlertMessage, maxChars: number): string {
 
 const zeroWidthSpace = '\u200b';
 
-/** Mattermost cannot switch mentions off, and it expands `<!here>` even in code. `image@sha256` stays as it is. */
+/**
+ * Breaks mentions with a zero-width space, since Mattermost cannot disable them and expands `<!here>` even in code.
+ * `image@sha256` is left intact.
+ */
 const defused = (text: string): string =>
   text.replace(/(?<![\p{L}\p{N}])@|<(?=[!#])/gu, `$&${zeroWidthSpace}`);
 
-/** A backslash before all that could begin markup, an emoji, a link or a list. */
+/** Escapes anything that could start markup, an emoji, a link or a list. */
 const escaped = (text: string): string =>
   defused(text)
     .replace(/^ +/gm, '')

@@ -1,4 +1,4 @@
-/** An alert as bounded text without control characters. Each channel puts these parts into its own form. */
+/** Splits an alert into size-limited text parts without control characters, which each channel then formats. */
 
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
 import { alertStory } from '../../../../api/alerts/alert-story.ts';
@@ -16,13 +16,13 @@ export function newestLines(lines: readonly string[], budget: number): string[] 
 
 export interface Paragraph {
   readonly text: string;
-  /** The line above a log or a command, which a chat shows in a box. */
+  /** The heading for a log excerpt or command, which chats render as a code block. */
   readonly label?: string;
 }
 
 export interface Parts {
   readonly title: string;
-  /** None is empty. */
+  /** Contains no empty paragraphs. */
   readonly body: readonly Paragraph[];
 }
 
@@ -36,22 +36,22 @@ export const toneOf = ({ state, severity }: AlertMessage): keyof typeof stateWor
 const affectedMax = 25;
 
 function affectedText({ affected, code, state }: AlertMessage): string {
-  // "web is down" would be untrue at the end. An effect that lasts gets a message of its own.
+  // "web is down" would be wrong once resolved. Any lasting effect gets its own alert.
   if (affected.length === 0 || (state === 'resolved' && code !== 'alert.many')) return '';
   const names = affected.slice(0, affectedMax).map((name) => cleanLine(name, 100));
-  // A message that stands for many has their titles here.
+  // In a summary, `affected` holds the individual alert titles.
   const list = code === 'alert.many' ? names.join('\n') : `Affected: ${names.join('; ')}`;
   return list + andMore(affected.length - affectedMax);
 }
 
-/** What, why, the last lines, the next commands. A `share` below 1 makes the long parts shorter. */
+/** Builds the title, reason, last log lines and next commands. A `share` below 1 shortens the long parts. */
 export function partsOf(message: AlertMessage, share = 1): Parts {
   const { at, since, more = 0 } = message;
   const room = (chars: number): number => Math.ceil(chars * share);
   const isOver = message.state === 'resolved';
   const reason = withTimes(cleanText(message.text, room(1_000)), utc).trim();
   const facts = [
-    // Not "it lasted": a problem must stay away for a while before it counts as over.
+    // Give the start rather than the duration, because a problem is only resolved after being absent for a while.
     since !== undefined && isOver ? `Resolved. The problem started ${spanOf(at - since)} ago.` : '',
     isOver && reason !== '' && message.code !== 'alert.many' ? `Original problem: ${reason}` : reason,
     clipped(affectedText(message), room(1_000)),
@@ -67,7 +67,7 @@ export function partsOf(message: AlertMessage, share = 1): Parts {
     { label: 'What happened:', text: alertStory(message) ?? '' },
     { text: `Skep, ${sender}, ${utc(at)}` },
   ];
-  // Mail readers and ntfy decode `=?…?=` in a title, and so would bring control characters back.
+  // Mail clients and ntfy decode `=?…?=` in titles, which could reintroduce control characters.
   const title = cleanLine(message.title, 140).replaceAll('=?', '= ?');
   return {
     title: `${stateWords[toneOf(message)]}: ${title}`,
@@ -75,7 +75,7 @@ export function partsOf(message: AlertMessage, share = 1): Parts {
   };
 }
 
-/** The longest form that `fits`. Escaping makes text longer, so only the finished form can be measured. */
+/** Shrinks the message until it `fits`. Escaping adds length, so only the final form can be measured. */
 export function fitted<T>(message: AlertMessage, form: (parts: Parts) => T, fits: (made: T) => boolean): T {
   for (let share = 1; ; share *= 0.8) {
     const made = form(partsOf(message, share));
@@ -83,7 +83,7 @@ export function fitted<T>(message: AlertMessage, form: (parts: Parts) => T, fits
   }
 }
 
-/** Log lines are indented, so that none can pass for a line of Skep. */
+/** Indents log lines, so they cannot be mistaken for Skep's own text. */
 export const plainBody = ({ body }: Parts): string =>
   body
     .map(({ label, text }) => (label === undefined ? text : `${label}\n${text.replace(/^/gm, '  ')}`))

@@ -34,7 +34,7 @@ function attemptOf(target: AlertTarget, message: AlertMessage): Attempt {
     Buffer.from(text).toString('base64'),
   );
   const query = [...url.searchParams.values()];
-  // The names in these URLs are no secrets, and refusals use them: "chat not found".
+  // Parameter names in these URLs are not secret, and appear in errors such as "chat not found".
   const hasKnownNames = target.kind === 'telegram' || target.kind === 'gotify';
   const inAddress = [user, url.pathname.slice(1), hasKnownNames ? '' : url.search.slice(1), ...query];
   const hash = createHash('sha256').update(`${message.cluster}\n${message.id}`).digest('hex');

@@ -11,7 +11,7 @@ import { SendError } from '../sender.ts';
 import type { Attempt } from './attempt.ts';
 
 const answerMaxBytes = 8_192;
-/** The status is known by then. A body that does not come must not hide it. */
+/** Timeout for an error response's body, so a stalled body does not hide the status. */
 const bodyWaitMs = 2_000;
 
 export async function sendHttp(attempt: Attempt, clock: Clock, signal: AbortSignal): Promise<void> {
@@ -42,7 +42,7 @@ export async function sendHttp(attempt: Attempt, clock: Clock, signal: AbortSign
   }
 }
 
-/** Without data it is the call of a heartbeat. */
+/** Builds the URL and payload. Heartbeats have no payload. */
 function requestOf({ target: { kind }, message, url: given }: Attempt): { url: URL; data?: object } {
   const url = Object.assign(new URL(given), { username: '', password: '' });
   if (kind === 'heartbeat') return { url };
@@ -54,7 +54,7 @@ function requestOf({ target: { kind }, message, url: given }: Attempt): { url: U
     return { url, data };
   }
   if (kind === 'ntfy') {
-    // As JSON, no text of a user is in a header.
+    // Publish as JSON, which keeps user text out of the headers.
     const settings = ntfyOf(url);
     url.pathname = settings.base;
     for (const name of ['priority', 'tags']) url.searchParams.delete(name);
@@ -62,7 +62,8 @@ function requestOf({ target: { kind }, message, url: given }: Attempt): { url: U
   }
   const chat = chatOf(url);
   if (chat !== 'discord') return { url, data: chat === 'slack' ? slackBody(message) : markdownBody(message) };
-  // Only Discord's own form can switch mentions off. Without `wait` it confirms a message that it then drops.
+  // Only Discord's native format can disable mentions. Without `wait`, Discord may acknowledge a message and then drop
+  // it.
   url.pathname = url.pathname.replace(/(\/slack)?\/?$/, '');
   url.searchParams.set('wait', 'true');
   return { url, data: discordBody(message) };
@@ -75,7 +76,7 @@ function authorization({ target, login }: Attempt): Record<string, string> {
   return { authorization: token === undefined ? `Basic ${basic}` : `Bearer ${token}` };
 }
 
-/** The headers of Standard Webhooks. The timestamp is that of this try, so a receiver can refuse a replay. */
+/** Builds the Standard Webhooks headers. The timestamp is per attempt, so receivers can reject replays. */
 function signature({ target: { kind, signingKey }, id }: Attempt, body: string, now: number) {
   if (kind !== 'webhook' || signingKey === undefined) return {};
   const timestamp = String(Math.floor(now / 1_000));

@@ -20,9 +20,9 @@ export async function sendMail(attempt: Attempt, signal: AbortSignal): Promise<v
   const secure = url.protocol === 'smtps:';
   const host = bareHost(url);
   const port = Number(url.port) || (secure ? 465 : login === undefined ? 25 : 587);
-  // Otherwise plain text would do, and so will the self-signed certificate that a local relay has by default.
+  // When plain text is acceptable, so is a local relay's default self-signed certificate.
   const requireTLS = secure || login !== undefined || target.ca !== undefined;
-  // nodemailer takes no signal. With a socket of our own, the deadline ends the connection too.
+  // nodemailer takes no abort signal, so pass it a socket that closes at the deadline.
   const connection = connect({ host, port, signal }).on('error', () => undefined);
   try {
     await once(connection, 'connect');
@@ -44,9 +44,9 @@ export async function sendMail(attempt: Attempt, signal: AbortSignal): Promise<v
       // Stops out-of-office replies.
       headers: { 'Auto-Submitted': 'auto-generated' },
     });
-    // A retry of a real alert would send it to the other recipients again and again.
+    // Fail only for tests, since retrying a real alert would resend it to the other recipients.
     if (rejected.length > 0 && message.state === 'test') {
-      // Viewers read this reason, so it names no address.
+      // Omit the address, because viewers can read this error.
       const first = to.findIndex((address) => rejected.includes(address)) + 1;
       throw new SendError(
         `the mail server rejected ${rejected.length} of ${to.length} recipients, starting with --to address number ${first}`,
