@@ -61,7 +61,8 @@ function withoutShared(text: string): string {
 }
 
 const subcommandsIn = (text: string): string[] =>
-  [...sectionOf(text, 'Commands:').matchAll(/^ {2}([a-z-]+) /gm)]
+  (text.match(/^Commands( for .*)?:\n( .*\n)+/gm) ?? [])
+    .flatMap((section) => [...section.matchAll(/^ {2}([a-z-]+) /gm)])
     .map(([, name = '']) => name)
     .filter((name) => name !== 'help');
 

@@ -97,14 +97,14 @@ export interface CellContacts {
   onChange(listener: () => void): () => void;
 }
 
-// The API must not import the scheduler, so it gets placement explanations and dry runs through `Explainer` and
-// `Planner`.
-
 interface ProblemMonitor {
   problems(state: ClusterState, now: Millis): FoundProblem[];
   /** Why none of the route's ready instances accepts connections. */
   whyUnreachable?(state: ClusterState, route: string): string | undefined;
 }
+
+// The API must not import the scheduler, so it gets placement explanations and dry runs through `Explainer` and
+// `Planner`.
 
 interface Explainer {
   /** Why these services could not start again after the hosts were lost, given that their volumes fail over. */

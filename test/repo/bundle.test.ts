@@ -79,7 +79,7 @@ test('the build includes the Prometheus rules that the manual links to', () => {
 
 test('a cell loads the code that sends only for a sink', () => {
   const ofSinks = (source: string): string[] =>
-    loadedWith([partOf(source)]).flatMap((each) => /src\/agent\/sinks\/(.*)/.exec(each)?.[1] ?? []);
+    loadedWith([partOf(source)]).flatMap((each) => /src\/agent\/log-sinks\/(.*)/.exec(each)?.[1] ?? []);
   expect(ofSinks('src/daemon/cell.ts')).toEqual(['follow.ts']);
   expect(ofSinks('src/agent/log-sinks/run.ts')).toContain('syslog.ts');
 });

@@ -97,7 +97,7 @@ test('fields of one name each get their own comment', () => {
   const descriptionOf = (type: string, field: string) => schemas[type]?.properties?.[field]?.description;
   expect(descriptionOf('PublishedPortInput', 'hostPort')).toBe('Port to publish on every host.');
   expect(descriptionOf('RolloutView', 'at')).toBe('When it was requested, in ms since 1970.');
-  expect(descriptionOf('DefinitionView', 'at')).toBe('When somebody wrote it, in ms since 1970.');
+  expect(descriptionOf('DefinitionView', 'at')).toBe('When it was created, in ms since 1970.');
   // It reaches the field through `unwrap`.
   expect(descriptionOf('UpdatedFieldsInput', 'stopGraceMs')).toBe(descriptionOf('DesiredLrp', 'stopGraceMs'));
 });

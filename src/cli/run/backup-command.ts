@@ -35,8 +35,8 @@ const saving = 'Creating the backup';
 const noPassphrase =
   "skep: only this cluster's servers can decrypt the secrets in this backup. If you lose all servers, you lose the secrets too. To prevent this, run: skep backup passphrase";
 
-const clusterBackups = 'Cluster backups (state, volumes and images):';
-const stateFiles = 'State files (no volumes or images):';
+const clusterBackups = 'Commands for cluster backups (state, volumes and images):';
+const stateFiles = 'Commands for state files (no volumes or images):';
 
 export function backupCommand(host: Host): Command {
   return new Command('backup')
