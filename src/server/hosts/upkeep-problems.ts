@@ -35,7 +35,7 @@ function wordsOf(host: string, { upkeep, by }: Drain, isPresent: boolean) {
     text: `${by} drained ${host} for ${noun}`,
     ...advice(
       {
-        text: 'if the command was interrupted, resume the reboot',
+        text: `if the command was interrupted, resume the ${noun}`,
         command: ['host', verb, host],
         ...(verb === 'rm' && { loses: 'that host' }),
       },
