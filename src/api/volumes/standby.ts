@@ -131,7 +131,12 @@ export interface Candidate {
  * Ranks cells for the standby copy, best first. Moving a copy is expensive, so it stays put unless there is a good
  * reason.
  */
-export function rankCells(volume: Volume, homeZone: string, cells: readonly Candidate[]): CellId[] {
+export function rankCells(
+  volume: Volume,
+  homeZone: string,
+  cells: readonly Candidate[],
+  preferred: readonly CellId[] = [],
+): CellId[] {
   const { cell: wished, failed } = volume.standby || {};
   const current = standbyCopyOf(volume)?.cellId;
   const merits = ({ cellId, zone, freeMb }: Candidate): number[] =>
@@ -141,6 +146,7 @@ export function rankCells(volume: Volume, homeZone: string, cells: readonly Cand
       zone !== homeZone,
       cellId === current,
       volume.spares?.some((spare) => spare.cellId === cellId) === true,
+      preferred.includes(cellId),
       freeMb,
     ].map(Number);
   const better = (a: Candidate, b: Candidate): number => {

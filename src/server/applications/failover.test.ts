@@ -3,9 +3,12 @@ import { ApplicationWorld } from '../../../test/kit/applications/application-wor
 import { lineOf, specOf, translated } from '../../../test/kit/applications/compose-apps.ts';
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import { withFailover } from '../../api/failover/setting.ts';
+import { rankCells } from '../../api/volumes/standby.ts';
 import { wordsOf } from '../../model/capabilities.ts';
+import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { volumeKey } from '../../store/core/keys.ts';
+import { companionHosts } from '../../store/core/recovery-groups.ts';
 
 const file = ({ top = 'failover: 15m', db = '', data = '', logs = '' } = {}): string => `
 x-skep: {${top}}
@@ -168,4 +171,22 @@ test('a route needs a second edge host', async () => {
     { text: 'no other edge host would serve route shop.test' },
   ]);
   expect(await obstaclesWith(['a', 'b'])).toEqual([]);
+});
+
+test("a mirror and its application's files prefer the same standby host", async () => {
+  const world = await cluster();
+  await world.apply(spec());
+  const [b, c] = ['b', 'c'] as [CellId, CellId];
+  const setting = { maxLossMs: 900_000 };
+  const mirror = { term: 1, followers: [{ id: 'f', cellId: c }] };
+  const db = { ...withFailover(buildVolume('pg', 'a'), setting, 0), domain: 'shop', mirror };
+  const files = { ...withFailover(buildVolume('files', 'a'), setting, 0), domain: 'shop' };
+  for (const volume of [db, files]) await world.server.put(volumeKey(volume), encode('volume', volume));
+  await world.pass(250);
+
+  const hosts = [
+    { cellId: b, zone: '', freeMb: 2 },
+    { cellId: c, zone: '', freeMb: 1 },
+  ];
+  expect(rankCells(files, '', hosts, companionHosts(world.state, files))).toEqual([c, b]);
 });

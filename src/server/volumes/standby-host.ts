@@ -5,7 +5,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { standbyHostOf, type Volume } from '../../model/volume.ts';
 import { periodicSyncOf } from '../../model/volume-protection.ts';
-import { groupCandidates, pinnedHostOf } from '../../store/core/recovery-groups.ts';
+import { companionHosts, groupCandidates, pinnedHostOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { isBackingOff } from './group-membership.ts';
@@ -25,7 +25,12 @@ function rankedHosts(state: ClusterState, volume: Volume): CellId[] {
   const cells = [...state.cells.values()]
     .filter(({ value }) => mayTake(state, volume, value.cellId))
     .map(({ value: { cellId, zone, volumeDisk } }) => ({ cellId, zone, freeMb: volumeDisk?.freeMb ?? 0 }));
-  return rankCells(volume, (volume.home && state.cells.get(volume.home)?.value.zone) ?? '', cells);
+  return rankCells(
+    volume,
+    (volume.home && state.cells.get(volume.home)?.value.zone) ?? '',
+    cells,
+    companionHosts(state, volume),
+  );
 }
 
 /** Chooses the cell for the copy. One that could run the users of the volumes comes first. */

@@ -2,14 +2,16 @@
  * A recovery group is an application's volumes on one host whose standby copies come from the same sync. Membership is
  * stored on the copies, so it changes in the same transaction as the data. See docs/internals/failover.md.
  */
+
 import { capabilities } from '../../model/capabilities.ts';
+import type { CellId } from '../../model/ids.ts';
 import { standbyHostOf, type Volume } from '../../model/volume.ts';
 import type { FailoverObstacle } from '../../model/volume-failover.ts';
-import { periodicSyncOf, protectionOf } from '../../model/volume-protection.ts';
+import { isMirrored, periodicSyncOf, protectionOf } from '../../model/volume-protection.ts';
 import { type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { olderServer } from './older-hosts.ts';
 import type { ClusterState } from './state.ts';
-import { linkedVolumes, volumeOf } from './volumes.ts';
+import { linkedVolumes, volumeOf, volumesOn } from './volumes.ts';
 
 /** Volumes that are mounted together. They join and leave a group as one. */
 export type MountSet = readonly [Volume, ...Volume[]];
@@ -144,4 +146,19 @@ function mainSetOf(sets: readonly MountSet[]): MountSet | undefined {
     (a, b) => a.rank.map((n, at) => n - (b.rank[at] ?? 0)).find(Boolean) ?? (a.names < b.names ? -1 : 1),
   );
   return ranked[0]?.set;
+}
+
+/**
+ * A mirror is not in a recovery group, but should fail over to the same host as its application's files. Returns the
+ * standby hosts of those files for a mirrored volume, and the mirrors' hosts for any other volume.
+ */
+export function companionHosts(state: ClusterState, volume: Volume): CellId[] {
+  const { home, domain } = volume;
+  if (home === undefined || !state.applications.has(domain) || isReplicaVolume(state, volume)) return [];
+
+  return volumesOn(state, home)
+    .filter(
+      (other) => other.domain === domain && other.home === home && isMirrored(other) !== isMirrored(volume),
+    )
+    .flatMap((other) => standbyHostOf(other) ?? other.spares?.[0]?.cellId ?? []);
 }

@@ -25,7 +25,7 @@ export function verdictNotes(state: ClusterState, parts: Parts): string[] {
   return [
     ...mirrorChoice(mirror, copies),
     ...copies.flatMap(fallbackNote),
-    ...separateCopies(state, parts.name, copies),
+    ...separateCopies(state, parts.name, [...mirror, ...copies]),
     ...parts.services.flatMap(({ lrp }) => serviceNotes(state, lrp)),
     ...addressNotes(state, parts),
   ];
@@ -46,13 +46,13 @@ function fallbackNote({ volume }: VolumePart): string[] {
   return reason ? [`volume ${volumeText(volume)} uses periodic copies instead of a mirror: ${reason}`] : [];
 }
 
-function separateCopies(state: ClusterState, name: string, copied: readonly VolumePart[]): string[] {
+function separateCopies(state: ClusterState, name: string, volumes: readonly VolumePart[]): string[] {
   // A plan cannot know where new volumes will be placed, only that Skep tries to keep them together.
-  const existing = copied.filter(({ volume }) => volume.isNew !== true);
+  const existing = volumes.filter(({ volume }) => volume.isNew !== true);
   const homes = [...Map.groupBy(existing, ({ volume }) => volume.home)].map(
     ([home, on]) => `${namesOf(on)} on ${home}`,
   );
-  const spread = `its volumes are on different hosts (${homes.join('; ')}), so they recover to different points in time. To keep them together: skep app move ${name}`;
+  const spread = `its volumes are on different hosts (${homes.join('; ')}), so they fail over separately. To keep them together: skep app move ${name}`;
 
   return [
     ...(homes.length > 1 ? [spread] : []),

@@ -1,10 +1,12 @@
 /** Decides which host has a volume's mirror. */
+
 import { rebootDelayMs } from '../../../api/failover/rules.ts';
 import { rankCells } from '../../../api/volumes/standby.ts';
 import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { type Mirror, pairedFollower } from '../../../model/volume-mirror.ts';
+import { companionHosts } from '../../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import type { ApiContext } from '../../context.ts';
 import { absenceMs } from '../../volumes/standby.ts';
@@ -62,7 +64,12 @@ export function chooseFollowerHost(
       ({ value }) => value.cellId !== current && whyNoFollower(state, volume, value.cellId) === undefined,
     )
     .map(({ value: { cellId, zone, volumeDisk } }) => ({ cellId, zone, freeMb: volumeDisk?.freeMb ?? 0 }));
-  const ranked = rankCells(volume, (volume.home && state.cells.get(volume.home)?.value.zone) ?? '', hosts);
+  const ranked = rankCells(
+    volume,
+    (volume.home && state.cells.get(volume.home)?.value.zone) ?? '',
+    hosts,
+    companionHosts(state, volume),
+  );
 
   // Without a host that could take over, a follower still protects the data, and the status says what its host lacks.
   return current === undefined
